@@ -4,7 +4,6 @@ import (
 	"go/parser"
 	"go/token"
 	"io/fs"
-	"os"
 	"path"
 	"path/filepath"
 	"regexp"
@@ -12,6 +11,8 @@ import (
 	"strconv"
 	"strings"
 	"testing"
+
+	"github.com/etcdrill/etcdrill/fixtures/testenv"
 )
 
 const module = "github.com/etcdrill/etcdrill/"
@@ -251,10 +252,7 @@ func TestPlannerReachesNoHost(t *testing.T) {
 		t.Fatalf("no planner: %v", err)
 	}
 	for _, file := range files {
-		source, err := os.ReadFile(file)
-		if err != nil {
-			t.Fatal(err)
-		}
+		source := testenv.ReadFile(t, file)
 		if word := reaches.Find(source); word != nil && !strings.HasSuffix(file, "_test.go") {
 			t.Errorf("%s uses %s: put the fact into the survey", file, word)
 		}

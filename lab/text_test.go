@@ -2,12 +2,11 @@ package lab_test
 
 import (
 	"encoding/binary"
-	"os"
-	"path/filepath"
 	"strings"
 	"testing"
 	"unicode/utf16"
 
+	"github.com/etcdrill/etcdrill/fixtures/testenv"
 	"github.com/etcdrill/etcdrill/lab"
 )
 
@@ -31,10 +30,7 @@ func TestReadPassword(t *testing.T) {
 		"\n":                                                   "0 lines",
 		"root\n" + password:                                    "2 lines",
 	} {
-		file := filepath.Join(t.TempDir(), "password")
-		if err := os.WriteFile(file, []byte(text), 0o600); err != nil {
-			t.Fatal(err)
-		}
+		file := testenv.TempFile(t, "password", text)
 		got, err := lab.ReadPassword(file)
 		if refusal == "" && (err != nil || got != password) {
 			t.Errorf("%q: got %q, %v", text, got, err)

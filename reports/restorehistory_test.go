@@ -3,8 +3,6 @@ package reports
 import (
 	"crypto/sha256"
 	"fmt"
-	"os"
-	"path/filepath"
 	"regexp"
 	"slices"
 	"strings"
@@ -13,6 +11,7 @@ import (
 
 	"github.com/chromedp/chromedp"
 
+	"github.com/etcdrill/etcdrill/fixtures/testenv"
 	"github.com/etcdrill/etcdrill/lab"
 )
 
@@ -118,10 +117,7 @@ func TestRestoreHistoryKeepsNamesAsText(t *testing.T) {
 //test:needs browser
 func TestRestoreHistoryFitsTheWindow(t *testing.T) {
 	ctx := browser(t)
-	file := filepath.Join(t.TempDir(), "history.html")
-	if err := os.WriteFile(file, []byte(drawHistory(t, month(), night(33).At)), 0o600); err != nil {
-		t.Fatal(err)
-	}
+	file := testenv.TempFile(t, "history.html", drawHistory(t, month(), night(33).At))
 	for _, width := range []int64{1280, 700, 360} {
 		do(t, ctx, chromedp.EmulateViewport(width, 900), chromedp.Navigate("file://"+file))
 		if got := eval[int64](t, ctx, `document.documentElement.scrollWidth`); got > width {

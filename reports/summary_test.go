@@ -14,16 +14,14 @@ import (
 
 	"github.com/chromedp/chromedp"
 
+	"github.com/etcdrill/etcdrill/fixtures/testenv"
 	"github.com/etcdrill/etcdrill/lab"
 	"github.com/etcdrill/etcdrill/reports/results"
 )
 
 func readSummaryFile(t *testing.T, dir, name string) string {
 	t.Helper()
-	content, err := os.ReadFile(filepath.Join(dir, name))
-	if err != nil {
-		t.Fatal(err)
-	}
+	content := testenv.ReadFile(t, filepath.Join(dir, name))
 	return string(content)
 }
 

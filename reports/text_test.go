@@ -12,6 +12,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/etcdrill/etcdrill/fixtures/testenv"
 	"github.com/etcdrill/etcdrill/lab"
 	"github.com/etcdrill/etcdrill/lab/judge"
 )
@@ -27,10 +28,7 @@ func golden(t *testing.T, name string, got []byte) {
 		}
 		return
 	}
-	want, err := os.ReadFile(path)
-	if err != nil {
-		t.Fatal(err)
-	}
+	want := testenv.ReadFile(t, path)
 	if !bytes.Equal(got, want) {
 		t.Errorf("%s differs (go test -update rewrites it); got:\n%s", path, got)
 	}
@@ -212,10 +210,7 @@ func readReports(t *testing.T, dir string) map[string]string {
 	t.Helper()
 	files := map[string]string{}
 	for _, n := range []string{FileJSON, FileHTML, FileMarkdown, FileJUnit} {
-		data, err := os.ReadFile(filepath.Join(dir, n))
-		if err != nil {
-			t.Fatal(err)
-		}
+		data := testenv.ReadFile(t, filepath.Join(dir, n))
 		files[n] = string(data)
 	}
 	return files
@@ -254,10 +249,7 @@ func TestWriteBroken(t *testing.T) {
 		t.Fatal(err)
 	}
 	for _, n := range []string{FileHTML, FileMarkdown, FileJUnit} {
-		data, err := os.ReadFile(filepath.Join(dir, n))
-		if err != nil {
-			t.Fatal(err)
-		}
+		data := testenv.ReadFile(t, filepath.Join(dir, n))
 		for _, want := range []string{"could not be read completely", "was not written"} {
 			if !strings.Contains(string(data), want) {
 				t.Errorf("%s does not say %q", n, want)
@@ -380,10 +372,7 @@ func TestStepSummary(t *testing.T) {
 		if err := StepSummary(path, dir, judge.ReadRun(dir), s.report); err != nil {
 			t.Fatal(err)
 		}
-		data, err := os.ReadFile(path)
-		if err != nil {
-			t.Fatal(err)
-		}
+		data := testenv.ReadFile(t, path)
 		if len(data) > SummaryLimit || len(data) < x.held {
 			t.Errorf("held %d, now %d", x.held, len(data))
 		}

@@ -17,6 +17,7 @@ import (
 	"github.com/etcdrill/etcdrill/cmd/internal/triage"
 	"github.com/etcdrill/etcdrill/drivers/ssh"
 	"github.com/etcdrill/etcdrill/fixtures/stock"
+	"github.com/etcdrill/etcdrill/fixtures/testenv"
 	"github.com/etcdrill/etcdrill/lab"
 	"github.com/etcdrill/etcdrill/lab/exit"
 )
@@ -255,10 +256,7 @@ func TestAdoptLookElsewhere(t *testing.T) {
 		b.only(t, "ssh")
 		s := newStock(t, b)
 		// It takes all hosts of the inventory, and the tests' has more.
-		text, err := os.ReadFile(b.inventory)
-		if err != nil {
-			t.Fatal(err)
-		}
+		text := testenv.ReadFile(t, b.inventory)
 		lines := strings.SplitAfter(string(text), "\n")
 		rest := slices.DeleteFunc(lines, func(l string) bool {
 			return strings.HasPrefix(l, "  - {name: ") && !slices.ContainsFunc(s.hosts, func(h *ssh.Host) bool { return strings.HasPrefix(l, "  - {name: "+h.Name()+",") })

@@ -3,7 +3,6 @@ package main
 import (
 	"bytes"
 	"io"
-	"os"
 	"regexp"
 	"slices"
 	"strings"
@@ -14,6 +13,7 @@ import (
 
 	"github.com/etcdrill/etcdrill/cmd/etcdrill/internal/cli"
 	"github.com/etcdrill/etcdrill/cmd/etcdrill/internal/root"
+	"github.com/etcdrill/etcdrill/fixtures/testenv"
 	"github.com/etcdrill/etcdrill/lab/engine"
 )
 
@@ -115,10 +115,7 @@ var noJSON = map[string]string{
 }
 
 func TestEveryCommandHasJSON(t *testing.T) {
-	script, err := os.ReadFile("testdata/script/json.txtar")
-	if err != nil {
-		t.Fatal(err)
-	}
+	script := testenv.ReadFile(t, "testdata/script/json.txtar")
 	eachCommand(newCommands(io.Discard), func(c *cobra.Command) {
 		path := strings.TrimPrefix(c.CommandPath(), "etcdrill ")
 		first, _, _ := strings.Cut(path, " ")

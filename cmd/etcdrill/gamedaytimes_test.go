@@ -10,7 +10,6 @@ import (
 	"html"
 	"io"
 	"net/http"
-	"os"
 	"path/filepath"
 	"regexp"
 	"slices"
@@ -20,6 +19,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/etcdrill/etcdrill/fixtures/testenv"
 	"github.com/etcdrill/etcdrill/lab"
 )
 
@@ -121,10 +121,7 @@ func TestGameDayOnHostsReportsTheTimesThatOthersSaw(t *testing.T) {
 	began := findTimes(t, output, "began ")[0]
 	ended := findTimes(t, output, "ended ")[0]
 
-	page, err := os.ReadFile(filepath.Join(s.dir, "etcdrill-runs/latest/report.html"))
-	if err != nil {
-		t.Fatal(err)
-	}
+	page := testenv.ReadFile(t, filepath.Join(s.dir, "etcdrill-runs/latest/report.html"))
 	screen := regexp.MustCompile(`(?s)<main>.*?</section>`).FindString(string(page))
 	screen = html.UnescapeString(regexp.MustCompile(`(<[^>]*>|\s)+`).ReplaceAllString(screen, " "))
 

@@ -10,6 +10,7 @@ import (
 	"regexp"
 	"testing"
 
+	"github.com/etcdrill/etcdrill/fixtures/testenv"
 	"github.com/etcdrill/etcdrill/fixtures/vm"
 	"github.com/etcdrill/etcdrill/lab"
 )
@@ -117,10 +118,7 @@ nft list tables | grep firewalld
 //test:needs guests
 func TestGuestsWithSELinuxAndFirewalld(t *testing.T) {
 	g := startGuests(t, 4, vm.Image{Dir: findGuestImage(t, "selinux"), KernelArgs: "security=selinux"})
-	harden, err := os.ReadFile("../../fixtures/node/harden.sh")
-	if err != nil {
-		t.Fatal(err)
-	}
+	harden := testenv.ReadFile(t, "../../fixtures/node/harden.sh")
 	g.run(t, "echo 127.0.1.1 $(hostname) >>/etc/hosts", nil) // or sudo waits for DNS
 	g.run(t, string(harden), nil)
 	g.run(t, "restorecon -R /etc /root /home; systemctl start firewalld; setenforce 1"+checkStrictGuest, nil)

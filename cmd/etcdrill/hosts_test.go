@@ -239,11 +239,7 @@ func TestHostKeyChangesElsewhere(t *testing.T) {
 
 func readAll(t *testing.T, file string) string {
 	t.Helper()
-	text, err := os.ReadFile(file)
-	if err != nil {
-		t.Fatal(err)
-	}
-	return string(text)
+	return string(testenv.ReadFile(t, file))
 }
 
 // Hosts that hear nothing more of etcdrill, which lives, undo what was done to

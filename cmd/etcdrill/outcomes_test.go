@@ -11,6 +11,8 @@ import (
 	"slices"
 	"strings"
 	"testing"
+
+	"github.com/etcdrill/etcdrill/fixtures/testenv"
 )
 
 // What docs/versions.md says about releases of etcd is made from the outcomes of
@@ -40,10 +42,7 @@ var outcomesFile = filepath.Join("..", "..", "lab", "recovery", "testdata", "rel
 
 func readOutcomes(t *testing.T) outcomes {
 	t.Helper()
-	data, err := os.ReadFile(outcomesFile)
-	if err != nil {
-		t.Fatal(err)
-	}
+	data := testenv.ReadFile(t, outcomesFile)
 	out := outcomes{}
 	for line := range strings.Lines(string(data)) {
 		if strings.HasPrefix(line, "#") {

@@ -3,8 +3,6 @@ package main
 import (
 	"context"
 	"errors"
-	"os"
-	"path/filepath"
 	"strings"
 	"testing"
 	"time"
@@ -57,10 +55,7 @@ mv /var/lib/etcd /srv/disk; mkdir /var/lib/etcd; echo '/srv/disk /var/lib/etcd/ 
 
 	s.on("etcdctl user add root:secret; etcdctl auth enable", 1)
 	o.run(0, "No problem found; not checked", "doctor")
-	password := filepath.Join(t.TempDir(), "password")
-	if err := os.WriteFile(password, []byte("secret\n"), 0o600); err != nil {
-		t.Fatal(err)
-	}
+	password := testenv.TempFile(t, "password", "secret\n")
 	o.run(0, "Proved: requests commit", "doctor", "--user", "root", "--password-file", password)
 }
 

@@ -85,10 +85,7 @@ func TestUnitsWithSELinux(t *testing.T) {
 // A log that a shell opens has what was there before, and the program takes the
 // place of the shell.
 func TestLogByShell(t *testing.T) {
-	log := filepath.Join(t.TempDir(), "log")
-	if err := os.WriteFile(log, []byte("before\n"), 0o600); err != nil {
-		t.Fatal(err)
-	}
+	log := testenv.TempFile(t, "log", "before\n")
 	unit := logByShell("[Service]\nType=exec\nExecStart=/bin/sh -c 'echo $$$$ \"$$1\"; echo error >&2' sh word\nRestart=no\nStandardOutput=append:" + log + "\nStandardError=inherit\n")
 	_, line, _ := strings.Cut(unit, "ExecStart=")
 	line, rest, _ := strings.Cut(line, "\n")

@@ -4,7 +4,6 @@ import (
 	"context"
 	"fmt"
 	"os"
-	"path/filepath"
 	"strings"
 	"testing"
 	"time"
@@ -70,10 +69,7 @@ func TestAPIObjects(t *testing.T) {
 	waitForPods("labelSelector", "app=web", 3)
 	refuses("not found", &action.APIScale{}, "name=other", "replicas=3")
 
-	file := filepath.Join(t.TempDir(), "objects.yaml")
-	if err := os.WriteFile(file, []byte(nodeWithPods), 0o600); err != nil {
-		t.Fatal(err)
-	}
+	file := testenv.TempFile(t, "objects.yaml", nodeWithPods)
 	b.must(t, &action.APIApply{}, "file="+file)
 	b.must(t, &action.APIApply{}, "file="+file) // nothing changes
 	waitForPods("fieldSelector", "spec.nodeName=m1", 2)

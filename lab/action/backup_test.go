@@ -2,8 +2,6 @@ package action_test
 
 import (
 	"bytes"
-	"os"
-	"path/filepath"
 	"strings"
 	"testing"
 	"time"
@@ -11,6 +9,7 @@ import (
 	"filippo.io/age"
 
 	"github.com/etcdrill/etcdrill/drivers/local/labtest"
+	"github.com/etcdrill/etcdrill/fixtures/testenv"
 	"github.com/etcdrill/etcdrill/lab"
 	"github.com/etcdrill/etcdrill/lab/action"
 	"github.com/etcdrill/etcdrill/lab/fault"
@@ -86,10 +85,7 @@ func TestKubeBackup(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	identity := filepath.Join(t.TempDir(), "key")
-	if err := os.WriteFile(identity, []byte(key.String()+"\n"), 0o600); err != nil {
-		t.Fatal(err)
-	}
+	identity := testenv.TempFile(t, "key", key.String()+"\n")
 	b.must(t, &action.APIApply{}, `manifest={apiVersion: v1, kind: Secret, metadata: {name: password}, stringData: {value: secret}}`)
 	b.must(t, &action.BackupSave{}, "label=plain", "no-boot=true")
 	b.must(t, &action.BackupSave{}, "label=sealed", "no-boot=true", "recipients="+key.Recipient().String())

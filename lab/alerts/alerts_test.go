@@ -6,19 +6,15 @@ import (
 	"fmt"
 	"net/http"
 	"net/http/httptest"
-	"os"
-	"path/filepath"
 	"testing"
 	"time"
 
+	"github.com/etcdrill/etcdrill/fixtures/testenv"
 	"github.com/etcdrill/etcdrill/lab"
 )
 
 func TestBothServersAreReadWithALogin(t *testing.T) {
-	secret := filepath.Join(t.TempDir(), "secret")
-	if err := os.WriteFile(secret, []byte("\ufeffopen\r\n"), 0o600); err != nil {
-		t.Fatal(err)
-	}
+	secret := testenv.TempFile(t, "secret", "\ufeffopen\r\n")
 	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if _, password, _ := r.BasicAuth(); password != "open" && r.Header.Get("Authorization") != "Bearer open" {
 			w.WriteHeader(http.StatusUnauthorized)

@@ -1,12 +1,12 @@
 package backup
 
 import (
-	"os"
-	"path/filepath"
 	"strings"
 	"testing"
 
 	"filippo.io/age"
+
+	"github.com/etcdrill/etcdrill/fixtures/testenv"
 )
 
 func TestKeyFilesAsPeopleSaveThem(t *testing.T) {
@@ -16,10 +16,7 @@ func TestKeyFilesAsPeopleSaveThem(t *testing.T) {
 	}
 	secret, public := id.String(), id.Recipient().String()
 	save := func(text string) string {
-		file := filepath.Join(t.TempDir(), "keys")
-		if err := os.WriteFile(file, []byte(text), 0o600); err != nil {
-			t.Fatal(err)
-		}
+		file := testenv.TempFile(t, "keys", text)
 		return file
 	}
 	for name, form := range map[string]func(key string) string{

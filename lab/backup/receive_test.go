@@ -47,11 +47,7 @@ func whole(t *testing.T) []byte { return snapshotUpTo(t, 3) }
 func snapshotUpTo(t *testing.T, revision int) []byte {
 	t.Helper()
 	file := filepath.Join(t.TempDir(), "db")
-	db, err := bbolt.Open(file, 0o600, nil)
-	if err != nil {
-		t.Fatal(err)
-	}
-	err = db.Update(func(tx *bbolt.Tx) error {
+	data := testenv.UpdateDatabase(t, file, func(tx *bbolt.Tx) error {
 		b, err := tx.CreateBucket([]byte("key"))
 		for i, key := range []string{"Gabon", "Togo"} {
 			record, _ := proto.Marshal(&mvccpb.KeyValue{Key: []byte(key), Value: make([]byte, 20_000)})
@@ -63,16 +59,6 @@ func snapshotUpTo(t *testing.T, revision int) []byte {
 		}
 		return err
 	})
-	if err != nil {
-		t.Fatal(err)
-	}
-	if err := db.Close(); err != nil {
-		t.Fatal(err)
-	}
-	data, err := os.ReadFile(file)
-	if err != nil {
-		t.Fatal(err)
-	}
 	sum := sha256.Sum256(data)
 	return append(data, sum[:]...)
 }

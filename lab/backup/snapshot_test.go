@@ -213,7 +213,7 @@ func TestSnapshot(t *testing.T) {
 		if _, err := (&backup.Verify{Snapshot: "first", Store: elsewhere}).Do(ctx, e); err != nil {
 			t.Error(err)
 		}
-		other := strings.Replace(string(read(t, strings.TrimSuffix(to, ".db")+".json")), side.SHA256, strings.Repeat("0", 64), 1)
+		other := strings.Replace(string(testenv.ReadFile(t, strings.TrimSuffix(to, ".db")+".json")), side.SHA256, strings.Repeat("0", 64), 1)
 		if err := os.WriteFile(strings.TrimSuffix(to, ".db")+".json", []byte(other), 0o600); err != nil {
 			t.Fatal(err)
 		}
@@ -286,7 +286,7 @@ func testPacked(t *testing.T, ctx context.Context, e *lab.Env) {
 		if err != nil || found.Backup.Data.SHA256 != index.Data.SHA256 {
 			t.Fatal(found, err)
 		}
-		if found.Backup.Data.Size == int64(len(read(t, found.File))) {
+		if found.Backup.Data.Size == int64(len(testenv.ReadFile(t, found.File))) {
 			t.Errorf("%s is not packed", found.File)
 		}
 		return found
@@ -296,7 +296,7 @@ func testPacked(t *testing.T, ctx context.Context, e *lab.Env) {
 		t.Errorf("%s: %v", small.File, err)
 	}
 	secret := save(backup.SaveSnapshot{Label: "secret", Compress: true, Recipients: []string{to}})
-	if !strings.HasSuffix(secret.File, ".db.zst.age") || strings.Contains(string(read(t, secret.File)), "Ambolo") {
+	if !strings.HasSuffix(secret.File, ".db.zst.age") || strings.Contains(string(testenv.ReadFile(t, secret.File)), "Ambolo") {
 		t.Errorf("%s is not encrypted", secret.File)
 	}
 	if _, err := (&backup.Verify{Snapshot: "secret", Store: dir, Identity: mine, Boot: true}).Do(ctx, e); err != nil {
@@ -331,7 +331,7 @@ func testPacked(t *testing.T, ctx context.Context, e *lab.Env) {
 		t.Error(err)
 	}
 	for _, entry := range []backup.Entry{small, secret} {
-		data := read(t, entry.File)
+		data := testenv.ReadFile(t, entry.File)
 		for _, bad := range [][]byte{data[:len(data)/2], append(append([]byte(nil), data[:len(data)-9]...), "damaged.."...)} {
 			if err := errors.Join(os.Remove(entry.File), os.WriteFile(entry.File, bad, 0o400)); err != nil {
 				t.Fatal(err)
@@ -350,15 +350,6 @@ func testPacked(t *testing.T, ctx context.Context, e *lab.Env) {
 			t.Errorf("%q is a recipient", r)
 		}
 	}
-}
-
-func read(t *testing.T, file string) []byte {
-	t.Helper()
-	data, err := os.ReadFile(file)
-	if err != nil {
-		t.Fatal(err)
-	}
-	return data
 }
 
 func TestObject(t *testing.T) {

@@ -3,7 +3,6 @@ package engine_test
 import (
 	"encoding/json"
 	"maps"
-	"os"
 	"path/filepath"
 	"reflect"
 	"slices"
@@ -11,6 +10,7 @@ import (
 	"testing"
 	"unicode"
 
+	"github.com/etcdrill/etcdrill/fixtures/testenv"
 	"github.com/etcdrill/etcdrill/lab"
 	"github.com/etcdrill/etcdrill/lab/action"
 	"github.com/etcdrill/etcdrill/lab/drill"
@@ -150,10 +150,7 @@ func TestDrillsOfTheMuseum(t *testing.T) {
 		t.Fatalf("%q, %v", files, err)
 	}
 	for _, file := range files {
-		text, err := os.ReadFile(file)
-		if err != nil {
-			t.Fatal(err)
-		}
+		text := testenv.ReadFile(t, file)
 		if _, err := drill.Parse(file, text, engine.NewCatalog(), nil); err != nil {
 			t.Error(err)
 		}

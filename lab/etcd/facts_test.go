@@ -11,6 +11,8 @@ import (
 	"slices"
 	"strings"
 	"testing"
+
+	"github.com/etcdrill/etcdrill/fixtures/testenv"
 )
 
 // TestFacts ties the codes that comments cite to the rows of facts.md, and the
@@ -60,10 +62,7 @@ func TestFacts(t *testing.T) {
 		t.Fatal(err)
 	}
 
-	page, err := os.ReadFile("../../docs/facts.md")
-	if err != nil {
-		t.Fatal(err)
-	}
+	page := testenv.ReadFile(t, "../../docs/facts.md")
 	rows := map[string]bool{}
 	for line := range strings.Lines(string(page)) {
 		cells := strings.Split(strings.TrimSpace(line), "|")

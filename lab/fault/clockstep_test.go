@@ -69,10 +69,7 @@ func (h clocked) Run(ctx context.Context, c lab.Cmd) (lab.Output, error) {
 // off is how far its clock is from that of this machine.
 func (h clocked) off(t *testing.T) time.Duration {
 	t.Helper()
-	text, err := os.ReadFile(filepath.Join(h.Home, "off"))
-	if err != nil {
-		t.Fatal(err)
-	}
+	text := testenv.ReadFile(t, filepath.Join(h.Home, "off"))
 	ns, err := strconv.ParseInt(strings.TrimSpace(string(text)), 10, 64)
 	if err != nil {
 		t.Fatal(err)

@@ -6,6 +6,7 @@ import (
 	"path/filepath"
 	"testing"
 
+	"github.com/etcdrill/etcdrill/fixtures/testenv"
 	"github.com/etcdrill/etcdrill/lab"
 	"github.com/etcdrill/etcdrill/lab/backup"
 	"github.com/etcdrill/etcdrill/lab/fault"
@@ -26,14 +27,8 @@ func TestSnapshot(t *testing.T) {
 		t.Fatal(err)
 	}
 	file, beside := filepath.Join(store.Dir, name+".db"), filepath.Join(store.Dir, name+".json")
-	good, err := os.ReadFile(file)
-	if err != nil {
-		t.Fatal(err)
-	}
-	tells, err := os.ReadFile(beside)
-	if err != nil {
-		t.Fatal(err)
-	}
+	good := testenv.ReadFile(t, file)
+	tells := testenv.ReadFile(t, beside)
 	host := b.Nodes[0].Host
 	if err := lab.WriteFile(t.Context(), host, "saved/one.db", 0o600, good); err != nil {
 		t.Fatal(err)

@@ -12,6 +12,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/etcdrill/etcdrill/fixtures/testenv"
 	"github.com/etcdrill/etcdrill/lab"
 )
 
@@ -21,10 +22,7 @@ func recorded(t *testing.T, history, events string) string {
 	t.Helper()
 	dir := t.TempDir()
 	for from, to := range map[string]string{history + ".jsonl": "history.jsonl", events + ".events.ndjson": "events.ndjson"} {
-		data, err := os.ReadFile(filepath.Join("testdata", from))
-		if err != nil {
-			t.Fatal(err)
-		}
+		data := testenv.ReadFile(t, filepath.Join("testdata", from))
 		if err := os.WriteFile(filepath.Join(dir, to), data, 0o600); err != nil {
 			t.Fatal(err)
 		}
@@ -298,10 +296,7 @@ func TestJudgeCannotRead(t *testing.T) {
 	if _, err := ReadRun(dir).Judge(context.Background()); !errors.Is(err, fs.ErrNotExist) {
 		t.Errorf("a directory without a journal: %v", err)
 	}
-	events, err := os.ReadFile("testdata/clean.events.ndjson")
-	if err != nil {
-		t.Fatal(err)
-	}
+	events := testenv.ReadFile(t, "testdata/clean.events.ndjson")
 	if err := os.WriteFile(filepath.Join(dir, "events.ndjson"), events, 0o600); err != nil {
 		t.Fatal(err)
 	}
@@ -324,10 +319,7 @@ func FuzzJudge(f *testing.F) {
 		f.Fatal(err)
 	}
 	for _, name := range []string{"clean", "rolled-back", "swapped-twice"} {
-		history, err := os.ReadFile(filepath.Join("testdata", name+".jsonl"))
-		if err != nil {
-			f.Fatal(err)
-		}
+		history := testenv.ReadFile(f, filepath.Join("testdata", name+".jsonl"))
 		f.Add(events, history)
 		f.Add(events[:len(events)/2], history[:len(history)/2])
 	}

@@ -9,16 +9,14 @@ import (
 	"strconv"
 	"testing"
 	"time"
+
+	"github.com/etcdrill/etcdrill/fixtures/testenv"
 )
 
 // stored is an object as kube-apiserver 1.37 wrote it to etcd.
 func stored(t *testing.T, name string) []byte {
 	t.Helper()
-	data, err := os.ReadFile("testdata/" + name + ".pb")
-	if err != nil {
-		t.Fatal(err)
-	}
-	return data
+	return testenv.ReadFile(t, "testdata/"+name+".pb")
 }
 
 func TestParseStoredObjects(t *testing.T) {

@@ -9,15 +9,14 @@ import (
 	"syscall"
 	"testing"
 	"time"
+
+	"github.com/etcdrill/etcdrill/fixtures/testenv"
 )
 
 // A file that is still open for writing cannot be executed. What is started once
 // it can be has everything that it was given.
 func TestStartOfABusyFile(t *testing.T) {
-	shell, err := os.ReadFile("/bin/sh")
-	if err != nil {
-		t.Fatal(err)
-	}
+	shell := testenv.ReadFile(t, "/bin/sh")
 	name := filepath.Join(t.TempDir(), "sh")
 	busy, err := os.OpenFile(name, os.O_CREATE|os.O_WRONLY, 0o700)
 	if err != nil {

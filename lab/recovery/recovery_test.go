@@ -14,6 +14,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/etcdrill/etcdrill/fixtures/testenv"
 	"github.com/etcdrill/etcdrill/lab"
 	"github.com/etcdrill/etcdrill/lab/backup"
 	"github.com/etcdrill/etcdrill/lab/etcd"
@@ -38,10 +39,7 @@ func TestRestore(t *testing.T) {
 
 	// What must not be tried.
 	b.refused(b.run(&restore.Restore{File: saved}, operation.Options{}), "the cluster is running")
-	data, err := os.ReadFile(saved)
-	if err != nil {
-		t.Fatal(err)
-	}
+	data := testenv.ReadFile(t, saved)
 	bad := filepath.Join(t.TempDir(), "bad.db")
 	for text, spoil := range map[string]func([]byte) []byte{
 		"an empty file":   func([]byte) []byte { return nil },

@@ -15,6 +15,7 @@ import (
 	clientv3 "go.etcd.io/etcd/client/v3"
 
 	"github.com/etcdrill/etcdrill/drivers/local/labtest"
+	"github.com/etcdrill/etcdrill/fixtures/testenv"
 	"github.com/etcdrill/etcdrill/lab"
 	"github.com/etcdrill/etcdrill/lab/etcd"
 	"github.com/etcdrill/etcdrill/lab/etcd/settings"
@@ -76,10 +77,7 @@ func (b *bench) resumeOlder(op *restore.Restore) {
 		b.t.Fatal(open, err)
 	}
 	file := filepath.Join(operation.JournalDir(b.Cluster), open.ID+".ndjson")
-	data, err := os.ReadFile(file)
-	if err != nil {
-		b.t.Fatal(err)
-	}
+	data := testenv.ReadFile(b.t, file)
 	older := bytes.ReplaceAll(data, []byte(`,"Prepared":true`), nil)
 	if bytes.Equal(older, data) {
 		b.t.Fatalf("the plan has another form: %s", data)
@@ -157,10 +155,7 @@ func TestRestoreOtherPasswords(t *testing.T) {
 	b.put("color", "green")
 
 	b.refused(b.run(&restore.Restore{File: saved, Force: true}, operation.Options{}), "user root has a different password in it")
-	file := filepath.Join(t.TempDir(), "password")
-	if err := os.WriteFile(file, []byte("of that day\n"), 0o600); err != nil {
-		t.Fatal(err)
-	}
+	file := testenv.TempFile(t, "password", "of that day\n")
 	if err := b.run(&restore.Restore{File: saved, Force: true, User: "root", PasswordFile: file}, operation.Options{}); err != nil {
 		t.Fatal(err)
 	}

@@ -8,6 +8,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/etcdrill/etcdrill/fixtures/testenv"
 	"github.com/etcdrill/etcdrill/lab"
 	"github.com/etcdrill/etcdrill/lab/operation"
 	"github.com/etcdrill/etcdrill/lab/recovery"
@@ -18,10 +19,7 @@ import (
 // hosts have: what lies behind an executable is of no concern to it.
 func otherBuild(t *testing.T, b *bench) string {
 	t.Helper()
-	data, err := os.ReadFile(filepath.Join(b.Nodes[0].Etcd.Bin, "etcd"))
-	if err != nil {
-		t.Fatal(err)
-	}
+	data := testenv.ReadFile(t, filepath.Join(b.Nodes[0].Etcd.Bin, "etcd"))
 	dir := t.TempDir()
 	if err := os.WriteFile(filepath.Join(dir, "etcd"), append(data, "another build"...), 0o755); err != nil {
 		t.Fatal(err)
@@ -70,10 +68,7 @@ func TestUpgrade(t *testing.T) {
 	const old = "experimental-initial-corrupt-check: true\n"
 	var files []string
 	for _, m := range b.Nodes {
-		data, err := os.ReadFile(m.Etcd.Config)
-		if err != nil {
-			t.Fatal(err)
-		}
+		data := testenv.ReadFile(t, m.Etcd.Config)
 		files = append(files, string(data)+old)
 		if err := os.WriteFile(m.Etcd.Config, []byte(files[len(files)-1]), 0o600); err != nil {
 			t.Fatal(err)
@@ -81,10 +76,7 @@ func TestUpgrade(t *testing.T) {
 	}
 	changed := func() (n int) {
 		for i, m := range b.Nodes {
-			data, err := os.ReadFile(m.Etcd.Config)
-			if err != nil {
-				t.Fatal(err)
-			}
+			data := testenv.ReadFile(t, m.Etcd.Config)
 			if string(data) != files[i] {
 				n++
 			}

@@ -3,13 +3,12 @@ package rehearsal
 import (
 	"fmt"
 	"math/rand/v2"
-	"os"
-	"path/filepath"
 	"strings"
 	"testing"
 	"time"
 	"unicode/utf16"
 
+	"github.com/etcdrill/etcdrill/fixtures/testenv"
 	"github.com/etcdrill/etcdrill/lab"
 	"github.com/etcdrill/etcdrill/lab/drill"
 	"github.com/etcdrill/etcdrill/lab/etcd/datadir"
@@ -48,10 +47,7 @@ spec:
 
 func readOriginal(t *testing.T, text string) (*Original, error) {
 	t.Helper()
-	file := filepath.Join(t.TempDir(), "file")
-	if err := os.WriteFile(file, []byte(text), 0o600); err != nil {
-		t.Fatal(err)
-	}
+	file := testenv.TempFile(t, "file", text)
 	o := &Original{}
 	t.Cleanup(func() { _ = o.Close() })
 	return o, o.AddFile(t.Context(), file)

@@ -4,8 +4,9 @@ import (
 	"bytes"
 	"math/rand/v2"
 	"os"
-	"path/filepath"
 	"testing"
+
+	"github.com/etcdrill/etcdrill/fixtures/testenv"
 )
 
 // Reads in any order, of any size, and beyond the end return the right bytes, which later reads leave alone.
@@ -15,10 +16,7 @@ func TestFileRead(t *testing.T) {
 	if _, err := source.Read(content); err != nil {
 		t.Fatal(err)
 	}
-	path := filepath.Join(t.TempDir(), "db")
-	if err := os.WriteFile(path, content, 0o600); err != nil {
-		t.Fatal(err)
-	}
+	path := testenv.TempFile(t, "db", content)
 	opened, err := os.Open(path)
 	if err != nil {
 		t.Fatal(err)

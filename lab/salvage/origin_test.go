@@ -11,6 +11,8 @@ import (
 	"testing"
 
 	"go.etcd.io/etcd/api/v3/mvccpb"
+
+	"github.com/etcdrill/etcdrill/fixtures/testenv"
 )
 
 // The same application writes the same heartbeat to any cluster, so that doesn't tie a snapshot to a WAL.
@@ -70,10 +72,7 @@ func TestOneValueTiesNoSnapshotBeyondTheWAL(t *testing.T) {
 	}
 	snapshot := makeDatabase(t, 0, writeHistory("before the restore", 50)...)
 	sum := sha256.Sum256(snapshot)
-	file := filepath.Join(t.TempDir(), "snapshot.db")
-	if err := os.WriteFile(file, append(snapshot, sum[:]...), 0o600); err != nil {
-		t.Fatal(err)
-	}
+	file := testenv.TempFile(t, "snapshot.db", append(snapshot, sum[:]...))
 
 	a, err := openFiles(t, file, makeWAL(t, writeHistory("after it", 30)[10:])).Save(t.Context(), t.TempDir()+"/saved.db", 0)
 	if err != nil || a.Exact {

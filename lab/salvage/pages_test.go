@@ -5,7 +5,6 @@ import (
 	"crypto/sha256"
 	"encoding/binary"
 	"errors"
-	"os"
 	"path/filepath"
 	"testing"
 
@@ -13,6 +12,7 @@ import (
 	"go.etcd.io/etcd/api/v3/mvccpb"
 	"google.golang.org/protobuf/proto"
 
+	"github.com/etcdrill/etcdrill/fixtures/testenv"
 	"github.com/etcdrill/etcdrill/lab/etcd/ondisk"
 )
 
@@ -65,39 +65,19 @@ func makeDatabase(t *testing.T, compacted int64, keys ...*mvccpb.KeyValue) []byt
 	if _, err := empty.write(t.Context(), path, snapshotPage); err != nil {
 		t.Fatal(err)
 	}
-	updateFile(t, path, func(tx *bbolt.Tx) (all error) {
+	testenv.UpdateDatabase(t, path, func(tx *bbolt.Tx) (all error) {
 		for _, kv := range keys {
 			encoded, err := proto.Marshal(kv)
 			all = errors.Join(all, err, tx.Bucket([]byte("key")).Put(encodeRevision(kv.ModRevision, 0), encoded))
 		}
 		return all
 	})
-	return updateFile(t, path, func(*bbolt.Tx) error { return nil })
-}
-
-// updateFile commits a transaction, and returns the file's content.
-func updateFile(t *testing.T, path string, change func(*bbolt.Tx) error) []byte {
-	t.Helper()
-	db, err := bbolt.Open(path, 0o600, &bbolt.Options{NoSync: true})
-	if err != nil {
-		t.Fatal(err)
-	}
-	if err := errors.Join(db.Update(change), db.Close()); err != nil {
-		t.Fatal(err)
-	}
-	data, err := os.ReadFile(path)
-	if err != nil {
-		t.Fatal(err)
-	}
-	return data
+	return testenv.UpdateDatabase(t, path, func(*bbolt.Tx) error { return nil })
 }
 
 func openDatabase(t *testing.T, data []byte, others ...string) *Files {
 	t.Helper()
-	path := filepath.Join(t.TempDir(), "db")
-	if err := os.WriteFile(path, data, 0o600); err != nil {
-		t.Fatal(err)
-	}
+	path := testenv.TempFile(t, "db", data)
 	return openFiles(t, append(others, path)...)
 }
 

@@ -5,7 +5,6 @@ import (
 	"encoding/binary"
 	"errors"
 	"fmt"
-	"os"
 	"path/filepath"
 	"slices"
 	"testing"
@@ -18,6 +17,7 @@ import (
 	"go.uber.org/zap"
 	"google.golang.org/protobuf/proto"
 
+	"github.com/etcdrill/etcdrill/fixtures/testenv"
 	"github.com/etcdrill/etcdrill/lab/etcd/datadir"
 	"github.com/etcdrill/etcdrill/lab/etcd/ondisk"
 )
@@ -123,11 +123,8 @@ func rewriteLast(tx *bbolt.Tx) error {
 // update returns a database after one more transaction.
 func update(t *testing.T, data []byte, change func(*bbolt.Tx) error) []byte {
 	t.Helper()
-	path := filepath.Join(t.TempDir(), "db")
-	if err := os.WriteFile(path, data, 0o600); err != nil {
-		t.Fatal(err)
-	}
-	return updateFile(t, path, change)
+	path := testenv.TempFile(t, "db", data)
+	return testenv.UpdateDatabase(t, path, change)
 }
 
 // makeWAL returns a directory with a put for each key, at the index of its revision.

@@ -6,8 +6,6 @@ import (
 	"net/http"
 	"net/http/httptest"
 	"net/url"
-	"os"
-	"path/filepath"
 	"strings"
 	"testing"
 
@@ -43,10 +41,7 @@ func TestRequestsGoToTheRegionalEndpoint(t *testing.T) {
 	} {
 		isolate(t)
 		t.Setenv("AWS_USE_DUALSTACK_ENDPOINT", c.dualStack)
-		file := filepath.Join(t.TempDir(), "config")
-		if err := os.WriteFile(file, []byte("[default]\n"+c.profile), 0o600); err != nil {
-			t.Fatal(err)
-		}
+		file := testenv.TempFile(t, "config", "[default]\n"+c.profile)
 		t.Setenv("AWS_CONFIG_FILE", file)
 		s, err := readSettings(t.Context())
 		if err != nil {
@@ -71,10 +66,7 @@ func TestCABundleIsTrusted(t *testing.T) {
 	defer store.Close()
 	t.Setenv("AWS_ENDPOINT_URL", store.URL)
 
-	file := filepath.Join(t.TempDir(), "ca.pem")
-	if err := os.WriteFile(file, pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: store.Certificate().Raw}), 0o600); err != nil {
-		t.Fatal(err)
-	}
+	file := testenv.TempFile(t, "ca.pem", pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: store.Certificate().Raw}))
 
 	for _, bundle := range []string{"", file} {
 		t.Setenv("AWS_CA_BUNDLE", bundle)

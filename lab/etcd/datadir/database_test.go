@@ -3,7 +3,6 @@ package datadir_test
 import (
 	"bytes"
 	"encoding/binary"
-	"errors"
 	"fmt"
 	"maps"
 	"os"
@@ -16,6 +15,7 @@ import (
 	"go.etcd.io/bbolt"
 	"google.golang.org/protobuf/encoding/protowire"
 
+	"github.com/etcdrill/etcdrill/fixtures/testenv"
 	"github.com/etcdrill/etcdrill/lab/etcd"
 	"github.com/etcdrill/etcdrill/lab/etcd/datadir"
 )
@@ -28,11 +28,7 @@ type write struct{ key, value string }
 func database(t testing.TB, writes []write, meta map[string]string) string {
 	t.Helper()
 	file := filepath.Join(t.TempDir(), "db")
-	db, err := bbolt.Open(file, 0o600, &bbolt.Options{NoSync: true})
-	if err != nil {
-		t.Fatal(err)
-	}
-	err = db.Update(func(tx *bbolt.Tx) error {
+	testenv.UpdateDatabase(t, file, func(tx *bbolt.Tx) error {
 		keys, err := tx.CreateBucket([]byte("key"))
 		if err != nil {
 			return err
@@ -80,9 +76,6 @@ func database(t testing.TB, writes []write, meta map[string]string) string {
 		}
 		return b.Put([]byte("2a"), []byte(`{"id":42,"peerURLs":["http://10.0.0.21:2380"],"name":"m1"}`))
 	})
-	if err := errors.Join(err, db.Close()); err != nil {
-		t.Fatal(err)
-	}
 	return file
 }
 
@@ -107,10 +100,7 @@ func TestReadDatabase(t *testing.T) {
 	if len(d.Leases) != 1 || d.Leases[0].ID != 77 || d.Leases[0].TTL != 30*time.Second || !slices.Equal(d.Leases[0].Keys, []string{"a", "c"}) {
 		t.Errorf("leases %+v", d.Leases)
 	}
-	data, err := os.ReadFile(file)
-	if err != nil {
-		t.Fatal(err)
-	}
+	data := testenv.ReadFile(t, file)
 	recs, err := datadir.ReadRecords(file, "c")
 	if err != nil || len(recs) != 1 || string(recs["c"].Value) != "9" || recs["c"].Lease != 77 {
 		t.Errorf("%+v, %v", recs, err)

@@ -96,11 +96,7 @@ func (s *store) write(t *testing.T, m *lab.Node) {
 	if err := os.MkdirAll(dir, 0o700); err != nil {
 		t.Fatal(err)
 	}
-	db, err := bbolt.Open(filepath.Join(dir, "db"), 0o600, nil)
-	if err != nil {
-		t.Fatal(err)
-	}
-	err = db.Update(func(tx *bbolt.Tx) error {
+	testenv.UpdateDatabase(t, filepath.Join(dir, "db"), func(tx *bbolt.Tx) error {
 		b, err := tx.CreateBucket([]byte("key"))
 		for i, c := range s.changes {
 			key, value, put := strings.Cut(c, "=")
@@ -113,9 +109,6 @@ func (s *store) write(t *testing.T, m *lab.Node) {
 		}
 		return err
 	})
-	if err := errors.Join(err, db.Close()); err != nil {
-		t.Fatal(err)
-	}
 }
 
 // What only one member has is history. Other bytes at the same revision are damage.

@@ -5,11 +5,12 @@ import (
 	"encoding/binary"
 	"errors"
 	"fmt"
-	"os"
 	"path/filepath"
 	"testing"
 
 	"go.etcd.io/bbolt"
+
+	"github.com/etcdrill/etcdrill/fixtures/testenv"
 )
 
 // Pages are read as bolt reads them: buckets with branches, with values of several pages, and
@@ -45,10 +46,7 @@ func TestStoredDatabase(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	data, err := os.ReadFile(file)
-	if err != nil {
-		t.Fatal(err)
-	}
+	data := testenv.ReadFile(t, file)
 	reads := 0
 	d, err := openPages(func(offset, length int64) ([]byte, error) {
 		reads++

@@ -14,6 +14,7 @@ import (
 	"golang.org/x/crypto/bcrypt"
 	"google.golang.org/protobuf/proto"
 
+	"github.com/etcdrill/etcdrill/fixtures/testenv"
 	"github.com/etcdrill/etcdrill/lab"
 	"github.com/etcdrill/etcdrill/lab/etcd"
 	"github.com/etcdrill/etcdrill/lab/etcd/datadir"
@@ -22,21 +23,13 @@ import (
 // store puts a record into a bucket of a database.
 func store(t *testing.T, file, bucket string, key, value []byte) {
 	t.Helper()
-	db, err := bbolt.Open(file, 0o600, &bbolt.Options{NoSync: true})
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer db.Close()
-	err = db.Update(func(tx *bbolt.Tx) error {
+	testenv.UpdateDatabase(t, file, func(tx *bbolt.Tx) error {
 		b, err := tx.CreateBucketIfNotExists([]byte(bucket))
 		if err != nil {
 			return err
 		}
 		return b.Put(key, value)
 	})
-	if err != nil {
-		t.Fatal(err)
-	}
 }
 
 // marshal is proto.Marshal.

@@ -11,6 +11,7 @@ import (
 
 	"go.etcd.io/bbolt"
 
+	"github.com/etcdrill/etcdrill/fixtures/testenv"
 	"github.com/etcdrill/etcdrill/lab"
 	"github.com/etcdrill/etcdrill/lab/etcd/datadir"
 )
@@ -19,11 +20,7 @@ import (
 func snapshot(t *testing.T) []byte {
 	t.Helper()
 	file := filepath.Join(t.TempDir(), "db")
-	db, err := bbolt.Open(file, 0o600, nil)
-	if err != nil {
-		t.Fatal(err)
-	}
-	err = db.Update(func(tx *bbolt.Tx) error {
+	data := testenv.UpdateDatabase(t, file, func(tx *bbolt.Tx) error {
 		keys, err := tx.CreateBucket([]byte("key"))
 		if err != nil {
 			return err
@@ -35,13 +32,6 @@ func snapshot(t *testing.T) []byte {
 		}
 		return nil
 	})
-	if err := errors.Join(err, db.Close()); err != nil {
-		t.Fatal(err)
-	}
-	data, err := os.ReadFile(file)
-	if err != nil {
-		t.Fatal(err)
-	}
 	sum := sha256.Sum256(data)
 	return append(data, sum[:]...)
 }

@@ -2,14 +2,13 @@ package settings_test
 
 import (
 	"maps"
-	"os"
-	"path/filepath"
 	"slices"
 	"strings"
 	"testing"
 
 	"go.etcd.io/etcd/server/v3/embed"
 
+	"github.com/etcdrill/etcdrill/fixtures/testenv"
 	"github.com/etcdrill/etcdrill/lab"
 	"github.com/etcdrill/etcdrill/lab/etcd/settings"
 )
@@ -46,10 +45,7 @@ func TestNewStartSettings(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	file := filepath.Join(t.TempDir(), "etcd.yaml")
-	if err := os.WriteFile(file, text, 0o600); err != nil {
-		t.Fatal(err)
-	}
+	file := testenv.TempFile(t, "etcd.yaml", text)
 	c, err := embed.ConfigFromFile(file)
 	if err != nil {
 		t.Fatalf("etcd refuses the file: %s\n%s", err, text)

@@ -4,13 +4,13 @@ import (
 	"fmt"
 	"maps"
 	"math/rand/v2"
-	"os"
-	"path/filepath"
 	"slices"
 	"strings"
 	"testing"
 
 	"go.etcd.io/etcd/server/v3/embed"
+
+	"github.com/etcdrill/etcdrill/fixtures/testenv"
 )
 
 // etcd itself says what a configuration file means, and which one it refuses.
@@ -46,10 +46,7 @@ func TestParseConfigFile(t *testing.T) {
 		"a map as name":    {"name: {a: b}\n", nil, "name: etcd expects text"},
 		"no YAML":          {"name: [\n", nil, "line 1"},
 	} {
-		file := filepath.Join(t.TempDir(), "etcd.yaml")
-		if err := os.WriteFile(file, []byte(c.text), 0o600); err != nil {
-			t.Fatal(err)
-		}
+		file := testenv.TempFile(t, "etcd.yaml", c.text)
 		was, refused := embed.ConfigFromFile(file)
 		s, err := ParseConfigFile([]byte(c.text))
 		if (err == nil) != (refused == nil) || (err == nil) != (c.says == "") || err != nil && !strings.Contains(err.Error(), c.says) {
@@ -74,10 +71,7 @@ func compareWritten(t *testing.T, name string, was *embed.Config, s Settings) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	file := filepath.Join(t.TempDir(), "etcd.yaml")
-	if err := os.WriteFile(file, text, 0o600); err != nil {
-		t.Fatal(err)
-	}
+	file := testenv.TempFile(t, "etcd.yaml", text)
 	is, err := embed.ConfigFromFile(file)
 	if err != nil {
 		t.Errorf("%s: etcd refuses what was written: %s\n%s", name, err, text)
@@ -106,10 +100,7 @@ func TestParseConfigFileWithAnyValue(t *testing.T) {
 		r := rand.New(rand.NewPCG(seed, 1))
 		key, value := keys[r.IntN(len(keys))], values[r.IntN(len(values))]
 		text := fmt.Sprintf("zone: 1\n%s: %s\nlog-outputs: [/dev/null]\n", key, value)
-		file := filepath.Join(t.TempDir(), "etcd.yaml")
-		if err := os.WriteFile(file, []byte(text), 0o600); err != nil {
-			t.Fatal(err)
-		}
+		file := testenv.TempFile(t, "etcd.yaml", text)
 		was, refused := embed.ConfigFromFile(file)
 		s, err := ParseConfigFile([]byte(text))
 		// What is valid for the key, but not a possible value, is left to etcd.

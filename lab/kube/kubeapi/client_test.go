@@ -9,6 +9,8 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+
+	"github.com/etcdrill/etcdrill/fixtures/testenv"
 )
 
 // newContexts writes a kubeconfig with a context for each user, which a server answers.
@@ -39,10 +41,7 @@ func TestContextSignsInAsKubectlDoes(t *testing.T) {
 		fmt.Fprintf(w, "%s %s", r.URL.Path, r.Header.Get("Authorization"))
 	}))
 	defer s.Close()
-	token := filepath.Join(t.TempDir(), "token")
-	if err := os.WriteFile(token, []byte("from-file\n"), 0o600); err != nil {
-		t.Fatal(err)
-	}
+	token := testenv.TempFile(t, "token", "from-file\n")
 	users := map[string]string{
 		"mine":    "{token: hush}",
 		"file":    fmt.Sprintf("{tokenFile: %q}", token),

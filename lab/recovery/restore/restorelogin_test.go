@@ -1,10 +1,9 @@
 package restore
 
 import (
-	"os"
-	"path/filepath"
 	"testing"
 
+	"github.com/etcdrill/etcdrill/fixtures/testenv"
 	"github.com/etcdrill/etcdrill/lab"
 	"github.com/etcdrill/etcdrill/lab/etcd"
 )
@@ -13,10 +12,7 @@ import (
 func TestChangeLogin(t *testing.T) {
 	e := &lab.Env{Cluster: &lab.Cluster{ID: "test"}}
 	e.Dir = t.TempDir()
-	file := filepath.Join(t.TempDir(), "password")
-	if err := os.WriteFile(file, []byte("new\n"), 0o600); err != nil {
-		t.Fatal(err)
-	}
+	file := testenv.TempFile(t, "password", "new\n")
 	r := &Restore{User: "root", PasswordFile: file, Decided: Plan{Token: "tok"}}
 	for _, old := range []string{"", "old"} {
 		if old != "" {

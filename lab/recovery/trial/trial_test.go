@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"github.com/etcdrill/etcdrill/drivers/local/labtest"
+	"github.com/etcdrill/etcdrill/fixtures/testenv"
 	"github.com/etcdrill/etcdrill/lab/etcd"
 	"github.com/etcdrill/etcdrill/lab/etcd/datadir"
 	"github.com/etcdrill/etcdrill/lab/inspect/found"
@@ -40,10 +41,7 @@ func TestCopyShowsDamageAndLeavesNothing(t *testing.T) {
 	}
 
 	file := datadir.DatabasePath(m.Etcd.DataDir)
-	data, err := os.ReadFile(file)
-	if err != nil {
-		t.Fatal(err)
-	}
+	data := testenv.ReadFile(t, file)
 	clear(data[2*os.Getpagesize():])
 	if err := os.WriteFile(file, data, 0o600); err != nil {
 		t.Fatal(err)
