@@ -9,7 +9,6 @@ import (
 	"sync"
 	"time"
 
-	"github.com/etcdrill/etcdrill/drivers/docker"
 	"github.com/etcdrill/etcdrill/lab"
 	"github.com/etcdrill/etcdrill/lab/engine"
 	"github.com/etcdrill/etcdrill/lab/etcd"
@@ -53,13 +52,6 @@ func (b *bench) drill(ctx context.Context, driver string, args ...string) error 
 	row("  of it bringing the lab up", up, nil, "s")
 	row("  of it start, taking down, judging, rendering", own, nil, "s")
 	return nil
-}
-
-func (b *bench) dockerDrill(ctx context.Context) error {
-	if _, err := b.docker(ctx); err != nil {
-		return err
-	}
-	return b.drill(ctx, docker.Name)
 }
 
 // crash measures how long a leader's crash keeps writes away, as the tool

@@ -52,11 +52,3 @@ func (b *bench) ending(ctx context.Context, driver lab.Driver) error {
 	row("from an interrupt without a quorum to the end", interrupt, nil, "s")
 	return nil
 }
-
-func (b *bench) dockerEnding(ctx context.Context) error {
-	driver, err := b.docker(ctx)
-	if err != nil {
-		return err
-	}
-	return b.ending(ctx, driver)
-}

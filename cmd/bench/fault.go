@@ -48,11 +48,3 @@ func (b *bench) fault(ctx context.Context, d lab.Driver) error {
 	}
 	return nil
 }
-
-func (b *bench) dockerFault(ctx context.Context) error {
-	d, err := b.docker(ctx)
-	if err != nil {
-		return err
-	}
-	return b.fault(ctx, d)
-}

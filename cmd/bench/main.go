@@ -74,9 +74,9 @@ func (b *bench) measurements() []measurement {
 		{"rehearse", "one-member", b.rehearse},
 		{"rehearse", "like", b.like},
 		{"salvage", "replay", b.salvage},
-		{"docker", "drill", b.dockerDrill},
-		{"docker", "fault", b.dockerFault},
-		{"docker", "ending", b.dockerEnding},
+		{"docker", "drill", b.onDocker(func(ctx context.Context, _ lab.Driver) error { return b.drill(ctx, docker.Name) })},
+		{"docker", "fault", b.onDocker(b.fault)},
+		{"docker", "ending", b.onDocker(b.ending)},
 		{"docker", "control-planes", b.controlPlanes},
 		{"ssh", "command", b.command},
 		{"ssh", "lab-command", b.labCommand},
@@ -217,4 +217,14 @@ func (b *bench) docker(ctx context.Context) (*docker.Driver, error) {
 		return nil, missing{errors.New(why)}
 	}
 	return d, d.Prepare(ctx)
+}
+
+func (b *bench) onDocker(measure func(context.Context, lab.Driver) error) func(context.Context) error {
+	return func(ctx context.Context) error {
+		d, err := b.docker(ctx)
+		if err != nil {
+			return err
+		}
+		return measure(ctx, d)
+	}
 }

@@ -97,33 +97,22 @@ func (b *bench) snapshot(ctx context.Context) error {
 // loseAndRestore deletes the data of all members and restores a snapshot. It returns the
 // seconds from then to the first write, which is tried all the time.
 func loseAndRestore(ctx context.Context, e *lab.Env, file string, write func(context.Context) error) (float64, error) {
-	err := lab.Each(e.Nodes, func(_ int, m *lab.Node) error {
-		if err := m.Etcd.Signal(ctx, "KILL"); err != nil {
-			return err
-		}
-		_, err := m.Host.Run(ctx, lab.Cmd{Argv: []string{"rm", "-rf", "--", m.Etcd.DataDir}})
-		return err
-	})
-	if err != nil {
+	if err := wipeMembers(ctx, e); err != nil {
 		return 0, err
 	}
-	start := time.Now()
-	wrote := make(chan error, 1)
-	var took float64
-	go func() {
-		err := lab.Until(ctx, "a first write", func(ctx context.Context) error {
-			ctx, cancel := context.WithTimeout(ctx, time.Second)
-			defer cancel()
-			return write(ctx)
-		})
-		took = since(start)
-		wrote <- err
-	}()
+	repair := func() error {
+		return operation.Run(ctx, e, "restore", &restore.Restore{File: file, Foreign: true, Discard: true}, operation.Options{})
+	}
 	// Written to before it was judged: that is what clients do.
-	if err := operation.Run(ctx, e, "restore", &restore.Restore{File: file, Foreign: true, Discard: true}, operation.Options{}); err != nil {
-		return 0, err
-	}
-	return took, <-wrote
+	return timeBeside(ctx, repair, func(ctx context.Context) error { return awaitWrite(ctx, write) })
+}
+
+func awaitWrite(ctx context.Context, write func(context.Context) error) error {
+	return lab.Until(ctx, "a first write", func(ctx context.Context) error {
+		ctx, cancel := context.WithTimeout(ctx, time.Second)
+		defer cancel()
+		return write(ctx)
+	})
 }
 
 // lostControlPlane measures from the loss of all data of etcd to the first write that an API

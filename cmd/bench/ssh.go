@@ -382,21 +382,10 @@ func (b *bench) scp(ctx context.Context, program string, n int) (seconds float64
 		return 0, err
 	}
 	start := time.Now()
-	failed := make(chan error, n)
-	for i := range n {
-		go func() {
-			cmd := exec.CommandContext(ctx, program, "-q", "-P", port, "-i", s.id, "-o", "UserKnownHostsFile="+s.known, "-o", "IdentitiesOnly=yes", "-o", "BatchMode=yes", "-F", "none",
-				b.binary, fmt.Sprintf("%s@127.0.0.1:%s/copy-%d", s.user, s.dir, i))
-			out, err := cmd.CombinedOutput()
-			if err != nil {
-				err = fmt.Errorf("scp: %w: %s", err, out)
-			}
-			failed <- err
-		}()
-	}
-	for range n {
-		err = errors.Join(err, <-failed)
-	}
+	err = lab.Each(make([]struct{}, n), func(i int, _ struct{}) error {
+		return runQuietly(exec.CommandContext(ctx, program, "-q", "-P", port, "-i", s.id, "-o", "UserKnownHostsFile="+s.known,
+			"-o", "IdentitiesOnly=yes", "-o", "BatchMode=yes", "-F", "none", b.binary, fmt.Sprintf("%s@127.0.0.1:%s/copy-%d", s.user, s.dir, i)))
+	})
 	return since(start), err
 }
 

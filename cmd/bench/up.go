@@ -45,9 +45,7 @@ func (b *bench) startLab(ctx context.Context, id string) (seconds float64, err e
 	defer cli.Close()
 	ctx, cancel := context.WithTimeout(ctx, time.Minute)
 	defer cancel()
-	err = lab.Until(ctx, "a first write", func(ctx context.Context) error {
-		ctx, cancel := context.WithTimeout(ctx, time.Second)
-		defer cancel()
+	err = awaitWrite(ctx, func(ctx context.Context) error {
 		_, err := cli.Put(ctx, "first", "write")
 		return err
 	})
