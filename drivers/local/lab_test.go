@@ -5,7 +5,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"io"
 	"io/fs"
 	"net"
 	"net/http"
@@ -68,7 +67,7 @@ func TestExecutableGone(t *testing.T) {
 	}
 	binary := filepath.Join(t.TempDir(), "etcdrill")
 	if err := os.Link(self, binary); err != nil {
-		copyFile(t, self, binary)
+		testenv.Must(t, os.WriteFile(binary, testenv.ReadFile(t, self), 0o700))
 	}
 	root := filepath.Join(t.TempDir(), strings.Repeat("long", 25))
 	_, c := up(t, local.Options{Root: root, Binary: binary}, "gone", spec(1))
@@ -85,25 +84,6 @@ func TestExecutableGone(t *testing.T) {
 	writes(t, c)
 	if sockets, _ := filepath.Glob(fmt.Sprintf("/tmp/etcdrill-%d-*/control", os.Getuid())); len(sockets) == 0 {
 		t.Error("the supervisor's socket is not where it should be")
-	}
-}
-
-func copyFile(t *testing.T, from, to string) {
-	t.Helper()
-	src, err := os.Open(from)
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer src.Close()
-	dst, err := os.OpenFile(to, os.O_CREATE|os.O_WRONLY, 0o700)
-	if err != nil {
-		t.Fatal(err)
-	}
-	if _, err := io.Copy(dst, src); err != nil {
-		t.Fatal(err)
-	}
-	if err := dst.Close(); err != nil {
-		t.Fatal(err)
 	}
 }
 
