@@ -8,6 +8,7 @@ import (
 	"testing"
 	"time"
 
+	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
@@ -96,8 +97,11 @@ func TestNobodyAccepts(t *testing.T) {
 }
 
 func serve(t *testing.T, m *member) (url string, stop func()) {
-	count := func(context.Context, any) (any, error) {
+	count := func(_ context.Context, request any) (any, error) {
 		m.n.Add(1)
+		if _, isTxn := request.(*pb.TxnRequest); isTxn {
+			return &pb.TxnResponse{Header: &pb.ResponseHeader{Revision: 5}, Succeeded: true}, m.answer()
+		}
 		return nil, m.answer()
 	}
 	l := testenv.Listen(t)
