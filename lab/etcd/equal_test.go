@@ -155,13 +155,12 @@ func cluster(t *testing.T, members ...*answerer) (*lab.Cluster, *raftLog) {
 	c := &lab.Cluster{}
 	for i, a := range members {
 		a.log = log
-		listener := bufconn.Listen(1 << 16)
-		host := testenv.Host{Connect: listener.DialContext}
+		host := testenv.Host{Listener: bufconn.Listen(1 << 16)}
 		server := grpc.NewServer()
 		pb.RegisterKVServer(server, a)
 		pb.RegisterLeaseServer(server, a)
 		pb.RegisterMaintenanceServer(server, a)
-		go func() { _ = server.Serve(listener) }()
+		go func() { _ = server.Serve(host.Listener) }()
 		t.Cleanup(server.Stop)
 		url := fmt.Sprintf("http://m%d:2379", i+1)
 		c.Nodes = append(c.Nodes, &lab.Node{Name: fmt.Sprint("m", i+1), Host: host, Etcd: lab.Etcd{ClientURL: url, LocalURL: url}})

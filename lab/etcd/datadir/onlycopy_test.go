@@ -79,11 +79,10 @@ func (s *store) Txn(ctx context.Context, r *pb.TxnRequest) (*pb.TxnResponse, err
 // serve makes a member of a store.
 func (s *store) serve(t *testing.T, name string) *lab.Node {
 	t.Helper()
-	listener := bufconn.Listen(1 << 16)
-	h := testenv.Host{Connect: listener.DialContext}
+	h := testenv.Host{Listener: bufconn.Listen(1 << 16)}
 	server := grpc.NewServer()
 	pb.RegisterKVServer(server, s)
-	go func() { _ = server.Serve(listener) }()
+	go func() { _ = server.Serve(h.Listener) }()
 	t.Cleanup(server.Stop)
 	url := "http://" + name + ":2379"
 	return &lab.Node{Name: name, Host: h, Etcd: lab.Etcd{ClientURL: url, LocalURL: url, DataDir: t.TempDir()}}
