@@ -159,8 +159,6 @@ type Cluster struct {
 	Found []string
 	// StartDelay is how long a supervisor may wait before it starts a member. Each step of an operation gets that much longer.
 	StartDelay time.Duration
-	// IsJustRead says that the driver has read the hosts for the gate's second look, which then need not. The gate resets it.
-	IsJustRead bool
 
 	largest int64 // see ExpectData. No atomic.Int64, because clusters are copied
 }

@@ -13,7 +13,7 @@ import (
 
 // mostCalls is how many commands and file transfers a recovery may need. Connections and requests to agents don't count, and
 // neither do the renewals of locks, because their number depends on how long things take.
-const mostCalls = 190
+const mostCalls = 120
 
 // hostCall is a line of package calllog.
 type hostCall struct {
@@ -85,7 +85,8 @@ func findRepeats(calls []hostCall) (repeats []string) {
 	times := map[string]int{}
 	for _, c := range calls {
 		isLocked = isLocked || c.locks()
-		if c.sharesJournal() {
+		// The first step shares no journal.
+		if c.sharesJournal() || step[c.host] == 0 && strings.Contains(c.callers, "(*SaveSurvivor).Steps") {
 			step[c.host]++
 		}
 		allowed := 1

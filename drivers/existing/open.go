@@ -74,7 +74,6 @@ func (s *Site) Change(ctx context.Context, access gate.Access) (*lab.Cluster, er
 	if c, err = s.adopt(ctx, s.changeID, true); err != nil {
 		return nil, err
 	}
-	c.IsJustRead = true
 	return c, withoutLab(s.driver.Keep(ctx, c.ID))
 }
 

@@ -10,7 +10,6 @@ import (
 	"github.com/etcdrill/etcdrill/lab"
 	"github.com/etcdrill/etcdrill/lab/address"
 	"github.com/etcdrill/etcdrill/lab/etcd"
-	"github.com/etcdrill/etcdrill/lab/inspect/found"
 	"github.com/etcdrill/etcdrill/lab/supervisor"
 	"github.com/etcdrill/etcdrill/lab/supervisor/supervisors"
 )
@@ -67,11 +66,7 @@ type service struct {
 	host     lab.Host
 	program  supervisor.Program
 	restarts string // see lab.ServiceState
-	seen     *found.Server
 }
-
-// Server returns what was found on the node, or nil.
-func (s *service) Server() *found.Server { return s.seen }
 
 func (s *service) State(ctx context.Context) (lab.ServiceState, error) {
 	out, err := s.Service.State(ctx)

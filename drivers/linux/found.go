@@ -279,8 +279,8 @@ type previewService struct {
 	server *found.Server
 }
 
-// Server returns what was found.
-func (p previewService) Server() *found.Server { return p.server }
+// Server returns a copy of what was found.
+func (p previewService) Server() *found.Server { return new(*p.server) }
 
 // ReadEtcdVersion returns the minor version of the etcd that the host would start, or nothing if that is unknown.
 func (p previewService) ReadEtcdVersion(ctx context.Context, h lab.Host) string {
@@ -289,15 +289,7 @@ func (p previewService) ReadEtcdVersion(ctx context.Context, h lab.Host) string 
 
 // hasOwnAddresses is only known while the member is being adopted.
 func (f *Found) hasOwnAddresses() bool {
-	return f.seen() != nil && f.server.Supervision.OwnAddresses
+	return f != nil && f.server != nil && f.server.Supervision.OwnAddresses
 }
 
-// seen is nil unless the member is being adopted.
-func (f *Found) seen() *found.Server {
-	if f == nil {
-		return nil
-	}
-	return f.server
-}
-
-func (f *Found) serves() bool { return f.seen() != nil && f.server.Answer.Serves() }
+func (f *Found) serves() bool { return f != nil && f.server != nil && f.server.Answer.Serves() }

@@ -76,7 +76,7 @@ func assemble(r Record, hosts []lab.Host) (*linuxLab, error) {
 			l.agents[n.Name] = client
 			newService = func(program string) lab.Service {
 				return &service{Service: agent.Service{Agent: client, Host: n.Name, Name: program}, host: h,
-					program: n.program(r.ID, program, r.Spec.Kube.HasPods()), restarts: r.restarts(program), seen: n.Found.seen()}
+					program: n.program(r.ID, program, r.Spec.Kube.HasPods()), restarts: r.restarts(program)}
 			}
 		}
 		programs := r.programs(i)

@@ -109,7 +109,6 @@ func (g Gate) Pass(ctx context.Context, offers ...Offer) error {
 	defer unlock()
 
 	now, err := Preview(ctx, e, confirmed.change)
-	e.IsJustRead = false
 	if err != nil {
 		return err
 	}

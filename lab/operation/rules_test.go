@@ -41,7 +41,6 @@ func newTracedRun(t *testing.T, calls *ruletest.Calls) *tracedRun {
 	r.server.Supervision.Immutable = true
 	r.e.Spec.Adopt = &lab.Adopt{Name: "a", Confirmed: "a"}
 	r.e.Shared = r
-	r.e.IsJustRead = true
 	r.e.Nodes = []*lab.Node{{Name: "m1", Etcd: lab.Etcd{Service: r, Started: map[string]string{}}}}
 	r.e.Observe = func(context.Context, *lab.Cluster) []lab.Status { return []lab.Status{r.status} }
 	r.e.Journal = lab.NewJournal(nil, time.Now(), func(e lab.Event) {

@@ -83,7 +83,16 @@ func ReadDataFiles(ctx context.Context, m *lab.Node) (DataFiles, error) {
 
 // ReadFiles is ReadDataFiles for any copy on the host of a node.
 func (p Place) ReadFiles(ctx context.Context, m *lab.Node) (f DataFiles, err error) {
-	out, err := p.list(ctx, m)
+	var out lab.Output
+	var d *storedDatabase
+	var unopened error // It only counts if the list has a database.
+	err = hostfs.Together(ctx, m.Host, func(h lab.Host) (err error) {
+		out, err = p.list(ctx, &lab.Node{Name: m.Name, Host: h})
+		return err
+	}, func(h lab.Host) error {
+		d, unopened = openDatabaseFile(ctx, &lab.Node{Name: m.Name, Host: h}, path.Join(p.Member, "snap", "db"))
+		return nil
+	})
 	if err != nil {
 		return f, fmt.Errorf("data directory of %s: %w", m.Name, err)
 	}
@@ -102,7 +111,7 @@ func (p Place) ReadFiles(ctx context.Context, m *lab.Node) (f DataFiles, err err
 	if f.Database = f.Size > 0; !f.Database {
 		return f, nil
 	}
-	d, err := openDatabaseFile(ctx, m, path.Join(p.Member, "snap", "db"))
+	err = unopened
 	if err == nil && d.size > f.Size {
 		f.Damage = fmt.Sprintf("it has %d of its %d bytes", f.Size, d.size)
 		return f, nil

@@ -39,6 +39,9 @@ func (r *Reader) readPlaces() error {
 			_ = s.ReadIdentity(r.ctx, s.Node(h)) // Ask tries again, and reports the error.
 			return nil
 		}, func(h lab.Host) error {
+			_ = s.ReadVolatile(r.ctx, h) // So does whoever relies on it.
+			return nil
+		}, func(h lab.Host) error {
 			return s.findBinary(r.ctx, h)
 		})
 	}

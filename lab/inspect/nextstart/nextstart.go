@@ -116,7 +116,7 @@ func CheckMounted(ctx context.Context, e *lab.Env, m *lab.Node) error {
 	if !e.Spec.Target().HasOutsiders {
 		return nil
 	}
-	if findSeen(e, m) == nil && !found.MayBeUnmounted(ctx, m.Host, m.Etcd.DataDir, wal) {
+	if _, isRead := m.Etcd.Service.(previewed); !isRead && !found.MayBeUnmounted(ctx, m.Host, m.Etcd.DataDir, wal) {
 		return nil
 	}
 
@@ -127,10 +127,10 @@ func CheckMounted(ctx context.Context, e *lab.Env, m *lab.Node) error {
 	return err
 }
 
-// CheckBinary refuses a member whose last start failed for lack of its binary, unless that is back.
-func CheckBinary(ctx context.Context, e *lab.Env, m *lab.Node) error {
-	s := findSeen(e, m)
-	if s == nil || !s.LacksBinary {
+// CheckBinary refuses a member whose last start failed for lack of its binary, unless that is back. It only checks in a preview.
+func CheckBinary(ctx context.Context, m *lab.Node) error {
+	service, isRead := m.Etcd.Service.(previewed)
+	if !isRead || !service.Server().LacksBinary {
 		return nil
 	}
 	said, err := cause.Ask(ctx, m, lab.ServiceState{})
@@ -138,7 +138,7 @@ func CheckBinary(ctx context.Context, e *lab.Env, m *lab.Node) error {
 		return err
 	}
 	return lab.Failf("%s could not start, because %s is missing or can't be run. Install the etcd version that it ran before",
-		m.Name, s.Binary)
+		m.Name, service.Server().Binary)
 }
 
 // RefuseUnmounted is the refusal of CheckMounted.
@@ -150,23 +150,17 @@ func refuse(m *lab.Node, h found.Hazard) error {
 	return lab.Failf("etcdrill won't stop or start %s: its next start would %s. %s", m.Name, h.What, h.Fix)
 }
 
-// findSeen returns a copy of what the driver has read when it opened the cluster, or nil if that may be out of date.
-func findSeen(e *lab.Env, m *lab.Node) *found.Server {
-	service, hasSeen := m.Etcd.Service.(interface{ Server() *found.Server })
-	// Before a read-only cluster is changed, the gate opens it anew.
-	if !hasSeen || !e.IsJustRead && !e.Spec.IsReadOnly() || service.Server() == nil {
-		return nil
-	}
-	return new(*service.Server())
-}
+// previewed is the service of a member that has just been read, and that is open for a preview only. Before a change, the gate
+// opens the cluster anew. That makes systemd reload its units, so no earlier reading shows what the next start would do.
+type previewed interface{ Server() *found.Server }
 
 // readServer returns nil for a member of a lab, and for one whose manifest etcdrill has checked and set aside.
 func readServer(ctx context.Context, e *lab.Env, m *lab.Node) (*found.Server, error) {
 	if !e.Spec.Target().HasOutsiders || !m.IsFound() {
 		return nil, nil
 	}
-	if s := findSeen(e, m); s != nil {
-		return s, nil
+	if service, ok := m.Etcd.Service.(previewed); ok {
+		return service.Server(), nil
 	}
 	ctx, cancel := context.WithTimeout(ctx, e.Spec.Long(readLimit))
 	defer cancel()

@@ -112,20 +112,8 @@ func TestAMissingBinaryIsRefusedUntilItIsBack(t *testing.T) {
 	e := newSilentCluster(nil)
 	for isMissing, want := range map[bool]lab.Verdict{true: lab.Fail, false: lab.Pass} {
 		e.Nodes[0].Etcd.Service = previewedService{server: &found.Server{LacksBinary: isMissing}}
-		if err := CheckBinary(t.Context(), e, e.Nodes[0]); lab.VerdictOf(err) != want {
+		if err := CheckBinary(t.Context(), e.Nodes[0]); lab.VerdictOf(err) != want {
 			t.Errorf("missing %t: %v, want %s", isMissing, err, want)
-		}
-	}
-}
-
-func TestWhatWasSeenCountsOnlyUntilTheChangeBegins(t *testing.T) {
-	e := newSilentCluster(map[string]string{})
-	e.Spec.Adopt = &lab.Adopt{Name: "prod", Confirmed: "prod"}
-	e.Nodes[0].Etcd.Service = previewedService{server: &found.Server{}}
-	for isJustRead, want := range map[bool]lab.Verdict{true: lab.Pass, false: lab.Error} {
-		e.IsJustRead = isJustRead
-		if err := Check(t.Context(), e, e.Nodes); lab.VerdictOf(err) != want {
-			t.Errorf("just read %t: %v, want %s", isJustRead, err, want)
 		}
 	}
 }

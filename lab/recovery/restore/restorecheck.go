@@ -33,7 +33,7 @@ func checkTargets(ctx context.Context, e *lab.Env, records survey.Records, nodes
 		if !p.Target {
 			return nil
 		}
-		if err := nextstart.CheckBinary(ctx, e, m); err != nil {
+		if err := nextstart.CheckBinary(ctx, m); err != nil {
 			return err
 		}
 		if !p.Old.HasData() {
