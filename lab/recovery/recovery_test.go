@@ -243,7 +243,7 @@ func TestRestoreHalfFails(t *testing.T) {
 		}}, "nothing was changed"},
 		"full while it is copied to": {troubled{Host: sound, put: func() error { return syscall.ENOSPC }}, "all steps were undone"},
 		"away while it restores":     {troubled{Host: sound, run: during("etcdutl", "--data-dir")}, "all steps were undone"},
-		"away while data is moved":   {troubled{Host: sound, run: during("mv --", "before-", "/member")}, "all steps were undone"},
+		"away while data is moved":   {troubled{Host: sound, run: during(`move "$data/member"`)}, "all steps were undone"},
 	} {
 		second.Host = c.host
 		// Whoever was away is back when it is undone.

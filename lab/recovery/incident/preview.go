@@ -212,7 +212,8 @@ const catchUp = 5 * time.Minute
 
 // backup is nil if none is saved.
 func (p *planner) backup(name string) func(context.Context, *lab.Env) error {
-	if p.NoBackup || !backup.CanSaveBefore(name) {
+	changesNoData := name == string(plan.StopRemoved)
+	if p.NoBackup || changesNoData || !backup.CanSaveBefore(name) {
 		return nil
 	}
 	return backup.SaveBefore(name)
