@@ -1,6 +1,7 @@
 package found
 
 import (
+	"cmp"
 	"slices"
 	"strings"
 
@@ -43,7 +44,8 @@ func (s *Server) Etcdctl() string {
 		return s.Supervision.Exec + " " + lab.Quote(argv)
 	}
 	if files := s.ClientFiles(); strings.HasPrefix(urls[0], "https:") && len(files) > 0 {
-		argv = append(argv, "--cacert="+s.HostPath(s.Settings.CA), "--cert="+files[0].Cert, "--key="+files[0].Key)
+		client := cmp.Or(s.Answer.Client, files[0]) // Those of its manager may not exist.
+		argv = append(argv, "--cacert="+s.HostPath(s.Settings.CA), "--cert="+client.Cert, "--key="+client.Key)
 	}
 	return lab.Quote(argv)
 }
