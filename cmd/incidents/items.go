@@ -149,6 +149,9 @@ func (m *member) readRights(ctx context.Context, auth pb.AuthClient) error {
 		if err != nil {
 			return err
 		}
+		if name == "root" { // It may always do everything. Only etcd 3.6 lists that as a permission.
+			role.Perm = nil
+		}
 		var permissions []string
 		for _, p := range role.Perm {
 			permissions = append(permissions, fmt.Sprintf("%s %s%s", p.PermType, p.Key, p.RangeEnd))
