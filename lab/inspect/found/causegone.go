@@ -24,6 +24,9 @@ func (s *Server) isCauseGone(ctx context.Context, h lab.Host) bool {
 	case cause.UnknownFlag:
 		hidesNoFlags := len(s.Mounts) > 0 || s.ReadInstalledRelease(ctx, h) != "" // a script may add some
 		return hidesNoFlags && s.isFlagRemoved()
+	case cause.BadSetting:
+		isShadowed, isKnown := s.isStillShadowed()
+		return isKnown && !isShadowed
 	case cause.NoBinary:
 		return strings.Contains(s.Cause.Line, s.Binary+": ") && s.ReadInstalledRelease(ctx, h) != ""
 	case cause.TooOld:

@@ -98,8 +98,6 @@ type Server struct {
 	Files  []string
 	User   string // that its unit names; empty for root
 	Binary string // program of its process, or of its unit; empty if it is unknown
-	// LacksBinary says that its host can't run that file. Its unit may see other files.
-	LacksBinary bool `json:"-"`
 
 	// Source says where Settings are from, such as "process 812".
 	Source string
@@ -145,6 +143,8 @@ type Server struct {
 
 	supervisor      LogReader
 	hasReadVolatile bool
+	lacksBinary     bool               // its host can't run that file. Its unit may see other files
+	env             []string           // beside Argv
 	typed           survey.ClientFiles // with --cert and --key
 	rest            string             // where the host has files that are in no mount, such as /proc/812/root
 }
@@ -331,6 +331,7 @@ func (r *Reader) ReadSettings(s *Server, began Command) {
 	}
 	s.Settings = settings
 	s.Argv = began.Argv
+	s.env = began.Env
 	if dir := settings.DataDir; dir != "" {
 		s.DataDir = s.HostPath(dir)
 		s.WALDir = path.Join(s.DataDir, "member", "wal")

@@ -79,11 +79,11 @@ func (r *Reader) listDataReads(s *Server) []func(lab.Host) error {
 	return reads
 }
 
-// findBinary sets LacksBinary.
+// findBinary sets lacksBinary.
 func (s *Server) findBinary(ctx context.Context, h lab.Host) (err error) {
 	isFileOfHost := path.IsAbs(s.Binary) && len(s.Mounts) == 0
 	if s.PID == 0 && isFileOfHost {
-		s.LacksBinary, err = holds(ctx, h, `[ -x "$1" ] || echo missing`, s.Binary)
+		s.lacksBinary, err = holds(ctx, h, `[ -x "$1" ] || echo missing`, s.Binary)
 	}
 	return err
 }

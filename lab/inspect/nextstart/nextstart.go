@@ -14,7 +14,6 @@ import (
 	"github.com/etcdrill/etcdrill/lab/etcd/datadir"
 	"github.com/etcdrill/etcdrill/lab/etcd/settings"
 	"github.com/etcdrill/etcdrill/lab/hostfs"
-	"github.com/etcdrill/etcdrill/lab/inspect/cause"
 	"github.com/etcdrill/etcdrill/lab/inspect/found"
 	"github.com/etcdrill/etcdrill/lab/supervisor/supervisors"
 )
@@ -127,18 +126,13 @@ func CheckMounted(ctx context.Context, e *lab.Env, m *lab.Node) error {
 	return err
 }
 
-// CheckBinary refuses a member whose last start failed for lack of its binary, unless that is back. It only checks in a preview.
-func CheckBinary(ctx context.Context, m *lab.Node) error {
+// FindObstacle finds what would keep a member from starting with other data, too. It only finds one in a preview.
+func FindObstacle(ctx context.Context, m *lab.Node) (found.Obstacle, error) {
 	service, isRead := m.Etcd.Service.(previewed)
-	if !isRead || !service.Server().LacksBinary {
-		return nil
+	if !isRead {
+		return found.Obstacle{}, nil
 	}
-	said, err := cause.Ask(ctx, m, lab.ServiceState{})
-	if err != nil || said.Kind != cause.NoBinary {
-		return err
-	}
-	return lab.Failf("%s could not start, because %s is missing or can't be run. Install the etcd version that it ran before",
-		m.Name, service.Server().Binary)
+	return service.Server().FindObstacle(ctx, m.Host)
 }
 
 // RefuseUnmounted is the refusal of CheckMounted.

@@ -96,28 +96,6 @@ func TestPowerCutIsRefusedForDataInMemory(t *testing.T) {
 	}
 }
 
-type previewedService struct {
-	lab.Service
-	server *found.Server
-}
-
-func (p previewedService) Server() *found.Server { return p.server }
-
-func (previewedService) Log(context.Context, int) ([]byte, error) {
-	const log = "Starting kv.service...\nkv.service: Main process exited, code=exited, status=203/EXEC\nFailed to start kv.service.\n"
-	return []byte(log), nil
-}
-
-func TestAMissingBinaryIsRefusedUntilItIsBack(t *testing.T) {
-	e := newSilentCluster(nil)
-	for isMissing, want := range map[bool]lab.Verdict{true: lab.Fail, false: lab.Pass} {
-		e.Nodes[0].Etcd.Service = previewedService{server: &found.Server{LacksBinary: isMissing}}
-		if err := CheckBinary(t.Context(), e.Nodes[0]); lab.VerdictOf(err) != want {
-			t.Errorf("missing %t: %v, want %s", isMissing, err, want)
-		}
-	}
-}
-
 type stoppedService struct{ lab.Service }
 
 func (stoppedService) State(context.Context) (lab.ServiceState, error) {

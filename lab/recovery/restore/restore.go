@@ -184,7 +184,7 @@ func (r *Restore) Decide(ctx context.Context, e *lab.Env, reader *survey.Reader)
 			return err
 		}
 	}
-	if err := r.checkContainers(e); err != nil {
+	if err := errors.Join(r.checkContainers(e), r.checkLastStarts(ctx, e)); err != nil {
 		return err
 	}
 	if err := r.checkTools(ctx, e, look, content); err != nil {

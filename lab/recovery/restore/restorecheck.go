@@ -19,6 +19,8 @@ import (
 	"github.com/etcdrill/etcdrill/lab/etcd"
 	"github.com/etcdrill/etcdrill/lab/etcd/datadir"
 	"github.com/etcdrill/etcdrill/lab/etcd/settings"
+	"github.com/etcdrill/etcdrill/lab/inspect/cause"
+	"github.com/etcdrill/etcdrill/lab/inspect/found"
 	"github.com/etcdrill/etcdrill/lab/inspect/nextstart"
 	"github.com/etcdrill/etcdrill/lab/inspect/survey"
 	"github.com/etcdrill/etcdrill/lab/kube/controlplane"
@@ -32,9 +34,6 @@ func checkTargets(ctx context.Context, e *lab.Env, records survey.Records, nodes
 		m := e.Nodes[i]
 		if !p.Target {
 			return nil
-		}
-		if err := nextstart.CheckBinary(ctx, m); err != nil {
-			return err
 		}
 		if !p.Old.HasData() {
 			if err := nextstart.CheckMounted(ctx, e, m); err != nil {
@@ -53,6 +52,31 @@ func checkTargets(ctx context.Context, e *lab.Env, records survey.Records, nodes
 		}
 		return nil
 	})
+}
+
+// checkLastStarts refuses a member that would fail to start as it did the last time. If that can't be told, it only warns, because
+// nothing but a start would show that the cause is gone.
+func (r *Restore) checkLastStarts(ctx context.Context, e *lab.Env) error {
+	targets := r.targets(e)
+	obstacles := make([]found.Obstacle, len(targets))
+	unread := make([]error, len(targets))
+	_ = lab.Each(targets, func(i int, m *lab.Node) error {
+		obstacles[i], unread[i] = nextstart.FindObstacle(ctx, m)
+		return nil
+	})
+	for i, m := range targets {
+		obstacle := obstacles[i]
+		backupMayFixIt := len(r.Files[m.Name]) > 0 && obstacle.Kind != cause.NoBinary
+		switch {
+		case unread[i] != nil:
+			r.remark(e, "how the last start of %s has ended is unknown: %s", m.Name, unread[i])
+		case obstacle.IsCertain && !backupMayFixIt:
+			return lab.Failf("%s can't start, because %s. Fix that first: `%s` says how", m.Name, obstacle.Cause, lab.Etcdrill("doctor"))
+		case obstacle.IsFound():
+			r.remark(e, "%s may not start. Its last start failed, because %s", m.Name, obstacle.Cause)
+		}
+	}
+	return ctx.Err()
 }
 
 // checkTools refuses hosts whose tools can't restore the snapshot. A lab that is read-only has no tools there, and
