@@ -86,6 +86,10 @@ func (m *machine) apply(r *pb.InternalRaftRequest, size int32) (changes []*mvccp
 	}
 	m.pending += int(size)
 
+	if err := hashPasswords(r); err != nil {
+		return nil, err
+	}
+
 	m.keys.changes = nil
 	result := m.applier.Apply(&apply.InternalRaftRequestWrapper{InternalRaftRequest: r, SkipRangeExecution: true}, members.ApplyBoth)
 	return m.keys.changes, result.Err
