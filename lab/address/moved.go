@@ -52,4 +52,4 @@ func Whose(c Change) string { return cmp.Or(c.Node, "something else") }
 
 // UnlessRouted is for clusters that are down, where an address of a router looks like an old one.
 const UnlessRouted = "If a router forwards the old addresses to the hosts, they have not moved: set these addresses in the inventory " +
-	"(`internal`) and try again (if you used `etcdrill up --adopt`, redo that first)"
+	"(`internal`) and try again (if you adopted the cluster as a lab, adopt it again first)"

@@ -8,6 +8,7 @@ import (
 
 	"github.com/etcdrill/etcdrill/fixtures/ruletest"
 	"github.com/etcdrill/etcdrill/lab"
+	"github.com/etcdrill/etcdrill/lab/address"
 	"github.com/etcdrill/etcdrill/lab/etcd"
 	"github.com/etcdrill/etcdrill/lab/etcd/datadir"
 	"github.com/etcdrill/etcdrill/lab/inspect/found"
@@ -261,6 +262,11 @@ func TestARestoreNeedsForceIfItCostsWrites(t *testing.T) {
 	check("force, with the loss", restore(c), "!Refusal", "Remarks:[m3 has 3 writes")
 	check("a learner is fenced", restore(newRuleCluster("up, up, up learner")), "{Name:m3 Ran:true}", "!Refusal")
 	check("a removed member is left out", restore(newRuleCluster("up, up, behind removed")), "{Name:m3}")
+	added := newRuleCluster("up, up, none removed")
+	added.List.Members = append(added.List.Members, etcd.Listed{ID: 9, PeerURLs: []string{"http://elsewhere:2379"}})
+	check("a member that is added elsewhere doesn't bring it back", restore(added), "{Name:m3}", "is not a member")
+	added.List.Members[len(added.List.Members)-1].PeerURLs = []string{"http://" + address.Host(added.m3.PeerURLs[0]) + ":2379"}
+	check("one that is added with a wrong port is a target", restore(added), "{Name:m3 Target:true}")
 	check("the original side is not", restore(newRuleCluster("forced up, current, current")), "{Name:m3 Target:true}")
 	request.Members[1].Learner = true
 	c.m1.HasConfig = false

@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"github.com/etcdrill/etcdrill/lab"
+	"github.com/etcdrill/etcdrill/lab/address"
 	"github.com/etcdrill/etcdrill/lab/etcd"
 	"github.com/etcdrill/etcdrill/lab/etcd/datadir"
 	"github.com/etcdrill/etcdrill/lab/inspect/survey"
@@ -116,7 +117,9 @@ func (p *Planner) ChooseTargets(hosts []string, listed []etcd.Listed) (nodes []s
 			node.Target = slices.Contains(hosts, r.Name)
 		case r.Unfenceable:
 			node.Target = true
-		case !isSetUp(r), p.isRemoved(r):
+		case !isSetUp(r):
+		case p.isRemoved(r):
+			p.note(r.Name, "is not a member, so it is fenced. To restore on it too, name all hosts with `hosts`")
 		case isLearner(r, listed):
 			p.note(r.Name, "is a learner, but restored members always vote, so it is fenced. Add it back after the restore")
 		default:
@@ -174,10 +177,23 @@ func isLearner(r *survey.Record, listed []etcd.Listed) bool {
 // in a split brain.
 func (p *Planner) isRemoved(r *survey.Record) bool {
 	_, hasLeader := lab.FindLeader(p.Look())
-	if !hasLeader || !r.Answer.Status.Absent || p.Require(survey.Sides) != nil {
+	if !hasLeader || !r.Answer.Status.Absent || p.Require(survey.Sides) != nil || p.isAwaited(r) {
 		return false
 	}
 	return !p.Split.Separate || p.Split.SideOf(r.Name) != 0
+}
+
+// isAwaited tells that a voter which has never started was added for this host, although with another port or scheme.
+func (p *Planner) isAwaited(r *survey.Record) bool {
+	if !p.WantsAll || p.Require(survey.List) != nil {
+		return false
+	}
+	isOnHost := func(url string) bool {
+		return slices.ContainsFunc(r.PeerURLs, func(own string) bool { return address.Host(own) == address.Host(url) })
+	}
+	return slices.ContainsFunc(p.List.Members, func(m etcd.Listed) bool {
+		return !m.Started() && !m.Learner && slices.ContainsFunc(m.PeerURLs, isOnHost)
+	})
 }
 
 // findNewerWrites describes what the members may have beyond a snapshot, a line for each. Data that can't be compared is in the list.

@@ -51,7 +51,7 @@ func (r *Readdress) verifyKubernetes(ctx context.Context, e *lab.Env) error {
 			pairs = append(pairs, c.Old+"="+c.New)
 		}
 		e.Note("", "nodes that are not in the inventory were not changed: %s. "+
-			"Add their hosts (and redo `etcdrill up --adopt` if you used it), then run `%s`",
+			"Add their hosts (and if you adopted the cluster as a lab, adopt it again), then run `%s`",
 			lab.JoinFirst(slices.Sorted(maps.Keys(others)), 10), lab.Etcdrill("readdress", "--addresses", strings.Join(pairs, ",")))
 	}
 	return err
