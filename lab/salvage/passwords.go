@@ -7,6 +7,7 @@ import (
 
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 	"golang.org/x/crypto/bcrypt"
+	//lint:ignore SA1019 bcrypt is made of it
 	"golang.org/x/crypto/blowfish" //nolint:staticcheck // bcrypt is made of it
 )
 

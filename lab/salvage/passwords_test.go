@@ -20,7 +20,8 @@ func replayPassword(t *testing.T, first string, changes ...string) []byte {
 	}
 	requests := []*pb.InternalRaftRequest{{AuthUserAdd: &pb.AuthUserAddRequest{Name: "app", Password: first}}}
 	for _, password := range changes {
-		requests = append(requests, &pb.InternalRaftRequest{AuthUserChangePassword: &pb.AuthUserChangePasswordRequest{Name: "app", Password: password}})
+		change := &pb.AuthUserChangePasswordRequest{Name: "app", Password: password}
+		requests = append(requests, &pb.InternalRaftRequest{AuthUserChangePassword: change})
 	}
 	for i, r := range requests {
 		r.Header = &pb.RequestHeader{ID: uint64(i)}

@@ -33,7 +33,10 @@ func (s *Switch) decideServers(ctx context.Context, e *lab.Env) ([]ServerPlan, e
 			return nil, err
 		}
 		if len(outside) > 0 {
-			return nil, lab.Failf("some control planes that use this etcd are missing from the host list: %s. They would lose access to it. Add their hosts to the inventory and try again (if you adopted the cluster as a lab, adopt it again first). If they are gone for good, remove them from Kubernetes (`kubectl delete node`)", strings.Join(outside, ", "))
+			return nil, lab.Failf("some control planes that use this etcd are missing from the host list: %s. "+
+				"They would lose access to it. Add their hosts to the inventory and try again "+
+				"(if you adopted the cluster as a lab, adopt it again first). "+
+				"If they are gone for good, remove them from Kubernetes (`kubectl delete node`)", strings.Join(outside, ", "))
 		}
 	}
 	direct := s.Direct || !e.Spec.Target().CanKeepPrograms // a gateway would end with the lab
