@@ -37,7 +37,11 @@ func (n *Node) claimHost(ctx context.Context, h lab.Host, checks ...func(lab.Hos
 
 // checkHost refuses a host that cannot carry a lab, and makes the lab's directory.
 func checkHost(ctx context.Context, h lab.Host) error {
-	const script = `mkdir -p -m 0700 "$1" && id -u && uname -sm && ls -d /run/systemd/system; :`
+	const script = `mkdir -p -m 0700 "$1" &&
+id -u &&
+uname -sm &&
+ls -d /run/systemd/system
+: # what is missing shows in the output`
 	out, err := h.Run(ctx, lab.Cmd{Dir: "/", Argv: []string{"sh", "-c", script, "sh", h.Dir()}})
 	if err != nil {
 		return err

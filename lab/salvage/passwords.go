@@ -12,7 +12,7 @@ import (
 )
 
 // hashPasswords completes a request of etcd 3.4, whose log has passwords in the clear. etcd would hash them with a random
-// salt, so each replay would give another snapshot, and no plan could name it. The ID of the request is as unique a salt.
+// salt, so each replay would give another snapshot, and no plan could name it. The salt is made of the ID of the request instead.
 func hashPasswords(r *pb.InternalRaftRequest) (err error) {
 	id := r.GetHeader().GetID()
 	if add := r.AuthUserAdd; add.GetPassword() != "" && add.HashedPassword == "" {

@@ -35,16 +35,20 @@ func (s *Server) FindObstacle(ctx context.Context, h lab.Host) (Obstacle, error)
 		return Obstacle{}, nil
 	}
 	isShadowed, _ := s.isStillShadowed()
-	isCertain := s.Restarting || isShadowed || s.Cause.Kind == cause.NoBinary && s.lacksBinary
-	return Obstacle{Cause: s.Cause, IsCertain: isCertain}, nil
+	stillLacksBinary := s.Cause.Kind == cause.NoBinary && s.lacksBinary
+	return Obstacle{Cause: s.Cause, IsCertain: s.Restarting || isShadowed || stillLacksBinary}, nil
 }
 
 // isStillShadowed is about a start that has failed because a setting was both a variable and a flag.
 func (s *Server) isStillShadowed() (isShadowed, isKnown bool) {
 	named := regexp.MustCompile(`conflicting environment variable.*\b(ETCD_\w+)`).FindStringSubmatch(s.Cause.Line)
+	if named == nil {
+		return false, false
+	}
 	flags, err := settings.ParseFlags(s.Argv)
+	knowsFlags := err == nil && len(s.Argv) > 0
 	isWrapped := len(s.Files) > 0 || len(s.Mounts) > 0 || s.Supervision.HiddenSettings // Scripts and images add variables.
-	if named == nil || err != nil || len(s.Argv) == 0 || isWrapped {
+	if !knowsFlags || isWrapped {
 		return false, false
 	}
 

@@ -39,7 +39,7 @@ func (r *Reader) readPlaces() error {
 			_ = s.ReadIdentity(r.ctx, s.Node(h)) // Ask tries again, and reports the error.
 			return nil
 		}, func(h lab.Host) error {
-			_ = s.ReadVolatile(r.ctx, h) // So does whoever relies on it.
+			_ = s.ReadVolatile(r.ctx, h) // Whoever needs the result reads it again after an error.
 			return nil
 		}, func(h lab.Host) error {
 			return s.findBinary(r.ctx, h)

@@ -177,7 +177,10 @@ func isLearner(r *survey.Record, listed []etcd.Listed) bool {
 // in a split brain.
 func (p *Planner) isRemoved(r *survey.Record) bool {
 	_, hasLeader := lab.FindLeader(p.Look())
-	if !hasLeader || !r.Answer.Status.Absent || p.Require(survey.Sides) != nil || p.isAwaited(r) {
+	if !hasLeader || !r.Answer.Status.Absent || p.Require(survey.Sides) != nil {
+		return false
+	}
+	if p.isAwaited(r) {
 		return false
 	}
 	return !p.Split.Separate || p.Split.SideOf(r.Name) != 0
