@@ -1,12 +1,12 @@
 package load_test
 
 import (
-	"syscall"
 	"testing"
 	"time"
 
 	clientv3 "go.etcd.io/etcd/client/v3"
 
+	"github.com/etcdrill/etcdrill/drivers/local/labtest"
 	"github.com/etcdrill/etcdrill/lab"
 	"github.com/etcdrill/etcdrill/lab/etcd"
 )
@@ -14,24 +14,20 @@ import (
 // Writes wait in a paused member while their clients give up, the load ends and its
 // keys are removed. They don't appear in the cluster later.
 func TestAdoptedClusterKeepsNoKeys(t *testing.T) {
-	c := up(t, 3)
+	c := up(t, 3, nil)
 	c.Spec.Adopt = &lab.Adopt{Name: "prod", Confirmed: "prod"}
 	r := newRecord(t)
 	s := spec()
 	s.Watch = false
 	l := start(t, c, s, r)
-	c.members[2].signal(syscall.SIGSTOP)
+	signal(t, c.Nodes[2], "STOP")
 	time.Sleep(time.Second) // 33 writes of the probe
 	stop(t, l)
 	if err := etcd.RemoveOwn(t.Context(), c.Cluster); err != nil {
 		t.Fatal(err)
 	}
-	c.members[2].signal(syscall.SIGCONT)
-	cli, err := etcd.Client(c.Cluster, c.Nodes[2])
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer cli.Close()
+	signal(t, c.Nodes[2], "CONT")
+	cli := labtest.Connect(t, c.Cluster, c.Nodes[2])
 	for range 20 {
 		time.Sleep(50 * time.Millisecond)
 		left, err := cli.Get(t.Context(), "", clientv3.WithPrefix(), clientv3.WithKeysOnly())

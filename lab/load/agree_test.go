@@ -31,7 +31,7 @@ func BenchmarkLeaderCrash(b *testing.B) {
 	sum, worst, gap := 0.0, 0.0, 0.0
 	n := 0
 	for b.Loop() {
-		c := up(b, 3)
+		c := up(b, 3, nil)
 		r := newRecord(b)
 		l := start(b, c, s, r)
 		until(b, "100 acknowledged writes", func() bool { return l.Acked() >= 100 })
@@ -39,10 +39,11 @@ func BenchmarkLeaderCrash(b *testing.B) {
 		ctx, cancel := context.WithTimeout(context.Background(), 30*time.Second)
 		first := make(chan time.Time, 1)
 		r.journal.At("1", "crash").Add(lab.Event{Kind: lab.EventFault, Name: "crash"})
-		at := c.members[dead].kill()
+		at := time.Now()
+		signal(b, dead, "KILL")
 		var wg sync.WaitGroup
-		for i, m := range c.Nodes {
-			if i != dead {
+		for _, m := range c.Nodes {
+			if m != dead {
 				wg.Go(func() { independent(ctx, m.Etcd.ClientURL[len("http://"):], first) })
 			}
 		}
@@ -67,8 +68,10 @@ func BenchmarkLeaderCrash(b *testing.B) {
 		b.Logf("judged %.1f ms, the other probe %.1f ms, ends %.1f ms apart", o.Duration*1000, float64(seen.Sub(at).Microseconds())/1000, off)
 		sum, worst, gap = sum+off, max(worst, off), gap+o.Duration*1000
 		n++
-		for _, m := range c.members {
-			m.kill()
+		for _, m := range c.Nodes {
+			if m != dead {
+				signal(b, m, "KILL")
+			}
 		}
 	}
 	b.ReportMetric(sum/float64(n), "off-ms")

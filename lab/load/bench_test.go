@@ -8,6 +8,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/etcdrill/etcdrill/drivers/local/labtest"
 	"github.com/etcdrill/etcdrill/lab"
 )
 
@@ -25,7 +26,7 @@ func BenchmarkPut(b *testing.B) {
 	}
 	c := named(os.Getenv("LOAD_BENCH_ENDPOINTS"))
 	if c == nil {
-		c = up(b, 3)
+		c = up(b, 3, nil)
 	}
 	r := newRecord(b)
 	l := start(b, c, s, r)
@@ -39,11 +40,11 @@ func BenchmarkPut(b *testing.B) {
 	r.read(b)
 }
 
-func named(urls string) *cluster {
+func named(urls string) *labtest.Lab {
 	if urls == "" {
 		return nil
 	}
-	c := &cluster{Cluster: &lab.Cluster{}}
+	c := &labtest.Lab{Env: &lab.Env{Cluster: &lab.Cluster{}}}
 	for i, u := range strings.Split(urls, ",") {
 		c.Nodes = append(c.Nodes, &lab.Node{Name: "m" + strconv.Itoa(i+1), Etcd: lab.Etcd{ClientURL: u}})
 	}

@@ -4,130 +4,42 @@ import (
 	"context"
 	"fmt"
 	"os"
-	"os/exec"
 	"path/filepath"
-	"strings"
-	"sync/atomic"
-	"syscall"
 	"testing"
 	"time"
 
-	clientv3 "go.etcd.io/etcd/client/v3"
-	"go.etcd.io/etcd/server/v3/etcdmain"
-	"go.uber.org/zap"
-
+	"github.com/etcdrill/etcdrill/drivers/local/labtest"
 	"github.com/etcdrill/etcdrill/fixtures/testenv"
 	"github.com/etcdrill/etcdrill/lab"
+	"github.com/etcdrill/etcdrill/lab/etcd"
 )
 
-// The test binary is its own etcd, so that the tests need nothing installed.
-func TestMain(m *testing.M) {
-	if os.Getenv("LOAD_TEST_ETCD") != "" {
-		etcdmain.Main(os.Args)
-		return
-	}
-	os.Exit(m.Run())
-}
+func TestMain(m *testing.M) { labtest.Main(m) }
 
-// cluster is a real one, of plain processes on loopback.
-type cluster struct {
-	*lab.Cluster
-	members []*member
-}
-
-type member struct {
-	name string
-	argv []string
-	cmd  *exec.Cmd
-	log  *os.File
-
-	// The load only asks whether the process runs.
-	lab.Service
-	running, paused atomic.Bool
-}
-
-func (m *member) State(context.Context) (lab.ServiceState, error) {
-	return lab.ServiceState{Running: m.running.Load(), Paused: m.paused.Load()}, nil
-}
-
-// up starts n members with fast ticks and waits until they serve.
-func up(t testing.TB, n int, flags ...string) *cluster {
+// up makes a lab with fast ticks, whose clients reach the members without TLS and without the proxy. flags may be nil.
+func up(t testing.TB, n int, flags map[string]string) *labtest.Lab {
 	t.Helper()
-	exe, err := os.Executable()
-	if err != nil {
-		t.Fatal(err)
-	}
-	c := &cluster{Cluster: &lab.Cluster{ID: "test", Spec: lab.Spec{Members: n}}}
-	at := testenv.FreeAddresses(t, 2*n)
-	var initial []string
-	for i := range n {
-		initial = append(initial, fmt.Sprintf("m%d=http://%s", i+1, at[2*i+1]))
-	}
-	dir := t.TempDir()
-	for i := range n {
-		name := fmt.Sprintf("m%d", i+1)
-		client, peer := "http://"+at[2*i], "http://"+at[2*i+1]
-		log, err := os.Create(filepath.Join(dir, name+".log"))
-		if err != nil {
-			t.Fatal(err)
-		}
-		t.Cleanup(func() { log.Close() })
-		m := &member{name: name, log: log, argv: append([]string{exe, "--name", name, "--data-dir", filepath.Join(dir, name),
-			"--listen-client-urls", client, "--advertise-client-urls", client,
-			"--listen-peer-urls", peer, "--initial-advertise-peer-urls", peer,
-			"--initial-cluster", strings.Join(initial, ","), "--initial-cluster-state", "new",
-			"--heartbeat-interval", "20", "--election-timeout", "200", "--log-level", "error"}, flags...)}
-		c.members = append(c.members, m)
-		c.Nodes = append(c.Nodes, &lab.Node{Name: name, Etcd: lab.Etcd{ClientURL: client, Service: m}})
-	}
-	for _, m := range c.members {
-		m.start(t)
-	}
-	t.Cleanup(func() {
-		for _, m := range c.members {
-			m.kill()
-		}
+	c := labtest.Up(t, n, 0, func(s *lab.Spec) {
+		s.TLS, s.Flags = "off", flags
+		s.Heartbeat, s.Election = 20*time.Millisecond, 200*time.Millisecond
 	})
+	for _, m := range c.Nodes {
+		m.Etcd.ClientURL = m.Etcd.LocalURL
+	}
 	return c
 }
 
-func (m *member) start(t testing.TB) {
+func signal(t testing.TB, m *lab.Node, name string) {
 	t.Helper()
-	m.cmd = exec.Command(m.argv[0], m.argv[1:]...)
-	m.cmd.Env = append(os.Environ(), "LOAD_TEST_ETCD=1")
-	m.cmd.Stdout, m.cmd.Stderr = m.log, m.log
-	if err := m.cmd.Start(); err != nil {
-		t.Fatal(err)
-	}
-	m.running.Store(true)
+	testenv.Must(t, m.Etcd.Signal(t.Context(), name))
 }
 
-// kill ends the process as a power failure would, and returns when.
-func (m *member) kill() time.Time {
-	if m.cmd == nil {
-		return time.Time{}
-	}
-	m.cmd.Process.Signal(syscall.SIGCONT)
-	at := time.Now()
-	m.cmd.Process.Kill()
-	m.cmd.Wait()
-	m.running.Store(false)
-	m.paused.Store(false)
-	m.cmd = nil
-	return at
-}
-
-func (m *member) signal(s os.Signal) {
-	m.cmd.Process.Signal(s)
-	m.paused.Store(s == syscall.SIGSTOP)
-}
-
-// connect returns a plain client of one member. The caller closes it.
-func connect(t testing.TB, url string) *clientv3.Client {
+// leader waits for the leader.
+func leader(t testing.TB, c *labtest.Lab) *lab.Node {
 	t.Helper()
-	client, err := clientv3.New(clientv3.Config{Endpoints: []string{url}, Logger: zap.NewNop()})
+	m, _, err := etcd.WaitForLeader(t.Context(), c.Env, 3*time.Minute)
 	testenv.Must(t, err)
-	return client
+	return m
 }
 
 // record is what a load wrote down.

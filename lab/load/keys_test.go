@@ -5,12 +5,12 @@ import (
 	"reflect"
 	"slices"
 	"strings"
-	"syscall"
 	"testing"
 	"time"
 
 	clientv3 "go.etcd.io/etcd/client/v3"
 
+	"github.com/etcdrill/etcdrill/drivers/local/labtest"
 	"github.com/etcdrill/etcdrill/lab"
 	"github.com/etcdrill/etcdrill/lab/drill"
 	"github.com/etcdrill/etcdrill/lab/engine"
@@ -44,7 +44,7 @@ func hasOnly(kind string) func(observed) bool {
 }
 
 // observe runs the load of a drill file until a number of requests of its clients have returned.
-func observe(t *testing.T, c *cluster, keys string, requests int, meanwhile func()) observed {
+func observe(t *testing.T, c *labtest.Lab, keys string, requests int, meanwhile func()) observed {
 	t.Helper()
 	text := "{apiVersion: etcdrill/v1, kind: Drill, name: d, title: D, steps: [{check: writes}], load: {" + keys + "}}"
 	d, err := drill.Parse("d.yaml", []byte(text), engine.NewCatalog(), nil)
@@ -74,10 +74,9 @@ func observe(t *testing.T, c *cluster, keys string, requests int, meanwhile func
 }
 
 // takeSizes deletes the keys of the load, and returns how large their values were.
-func takeSizes(t *testing.T, c *cluster) map[string]int {
+func takeSizes(t *testing.T, c *labtest.Lab) map[string]int {
 	t.Helper()
-	client := connect(t, c.Nodes[0].Etcd.ClientURL)
-	defer func() { _ = client.Close() }()
+	client := labtest.Connect(t, c.Cluster, c.Nodes[0])
 	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 	defer cancel()
 	deleted, err := client.Delete(ctx, "load/", clientv3.WithPrefix(), clientv3.WithPrevKV())
@@ -114,7 +113,7 @@ func isPaced(interval time.Duration) func(observed) bool {
 }
 
 func TestEachKeyOfLoadHasItsEffect(t *testing.T) {
-	c := up(t, 1)
+	c := up(t, 1, nil)
 	// A second name for the member shows where requests go, and no election can disturb the test.
 	c.Nodes = append(c.Nodes, &lab.Node{Name: "m2", Etcd: c.Nodes[0].Etcd})
 	c.Spec.Members = 2
@@ -162,11 +161,11 @@ func TestEachKeyOfLoadHasItsEffect(t *testing.T) {
 }
 
 func TestProbesOutwaitTheClientsUnlessTimeoutIsWritten(t *testing.T) {
-	c := up(t, 1)
+	c := up(t, 1, nil)
 	pause := func() {
-		c.members[0].signal(syscall.SIGSTOP)
+		signal(t, c.Nodes[0], "STOP")
 		time.Sleep(1500 * time.Millisecond)
-		c.members[0].signal(syscall.SIGCONT)
+		signal(t, c.Nodes[0], "CONT")
 	}
 	gaveUp := hasOp(func(op lab.Op) bool { return op.Client == lab.ClientWriteProbe && op.Error == "no answer within 1s" })
 	if o := observe(t, c, "rate: 20/s", 1, pause); gaveUp(o) || o.report.Latency["write"].Max < 1 {
@@ -178,8 +177,7 @@ func TestProbesOutwaitTheClientsUnlessTimeoutIsWritten(t *testing.T) {
 }
 
 func TestRefusedClientsBackOffAndAreAnError(t *testing.T) {
-	c := up(t, 1, "--max-request-bytes", "1024")
-	leader(t, c)
+	c := up(t, 1, map[string]string{"max-request-bytes": "1024"})
 	o := observe(t, c, "clients: 1, size: 2KiB, reads: 0, deletes: 0, txns: 0, backoff: 100ms, timeout: 1m", 4, nil)
 	if !isPaced(100 * time.Millisecond)(o) {
 		t.Error("the client did not back off")
@@ -190,7 +188,7 @@ func TestRefusedClientsBackOffAndAreAnError(t *testing.T) {
 }
 
 func TestValuesUpToTheLimitOfEtcdWork(t *testing.T) {
-	o := observe(t, up(t, 1), "clients: 1, keys: 8, size: 1535KiB, reads: 0, deletes: 0, txns: 0.5, timeout: 1m", 24, nil)
+	o := observe(t, up(t, 1, nil), "clients: 1, keys: 8, size: 1535KiB, reads: 0, deletes: 0, txns: 0.5, timeout: 1m", 24, nil)
 	if o.report.Verdict != lab.Pass || !hasSizes(1535<<10)(o) {
 		t.Errorf("%s: %s; sizes %v", o.report.Verdict, o.report.Reason, o.sizes)
 	}

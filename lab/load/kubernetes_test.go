@@ -8,15 +8,17 @@ import (
 	"strings"
 	"testing"
 
+	clientv3 "go.etcd.io/etcd/client/v3"
+
+	"github.com/etcdrill/etcdrill/drivers/local/labtest"
 	"github.com/etcdrill/etcdrill/fixtures/testenv"
 	"github.com/etcdrill/etcdrill/lab"
 	"github.com/etcdrill/etcdrill/lab/judge"
 )
 
 // serveConfigMaps is as much of an API server as a load needs: ConfigMaps in etcd.
-func serveConfigMaps(t *testing.T, endpoint string) *lab.Node {
+func serveConfigMaps(t *testing.T, cli *clientv3.Client) *lab.Node {
 	t.Helper()
-	cli := connect(t, endpoint)
 	type object struct {
 		Metadata map[string]string `json:"metadata"`
 		Data     map[string]string `json:"data"`
@@ -52,7 +54,7 @@ func serveConfigMaps(t *testing.T, endpoint string) *lab.Node {
 		}
 		json.NewEncoder(w).Encode(o)
 	}))
-	t.Cleanup(func() { s.Close(); cli.Close() })
+	t.Cleanup(s.Close)
 	m := &lab.Node{Name: "cp1", Host: testenv.Host{}}
 	m.Others = []*lab.Process{{Node: m, Name: lab.ProgramAPIServer, URLs: []string{s.URL}}}
 	return m
@@ -61,8 +63,8 @@ func serveConfigMaps(t *testing.T, endpoint string) *lab.Node {
 // Clients of Kubernetes use API servers, wherever these run. etcd is probed beside them,
 // and what its probes write is neither judged nor an object of Kubernetes.
 func TestKubernetesAndEtcd(t *testing.T) {
-	c := up(t, 1)
-	c.Others = []*lab.Node{serveConfigMaps(t, c.Nodes[0].Etcd.ClientURL)}
+	c := up(t, 1, nil)
+	c.Others = []*lab.Node{serveConfigMaps(t, labtest.Connect(t, c.Cluster))}
 	r := newRecord(t)
 	s := spec()
 	s.API = true

@@ -3,18 +3,21 @@ package load_test
 import (
 	"context"
 	"errors"
-	"syscall"
+	"slices"
 	"testing"
 	"time"
 
 	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
 
+	"github.com/etcdrill/etcdrill/drivers/local/labtest"
+	"github.com/etcdrill/etcdrill/fixtures/testenv"
 	"github.com/etcdrill/etcdrill/lab"
+	"github.com/etcdrill/etcdrill/lab/etcd"
 	"github.com/etcdrill/etcdrill/lab/judge"
 	"github.com/etcdrill/etcdrill/lab/load"
 )
 
-func start(t testing.TB, c *cluster, s lab.LoadSpec, r *record) lab.Load {
+func start(t testing.TB, c *labtest.Lab, s lab.LoadSpec, r *record) lab.Load {
 	t.Helper()
 	ctx, cancel := context.WithTimeout(context.Background(), 30*time.Second)
 	defer cancel()
@@ -37,7 +40,7 @@ func stop(t testing.TB, l lab.Load) {
 // What a healthy member acknowledged must be complete in the record: each
 // write once as an operation and once as an event, and in the final read.
 func TestRecordIsWhole(t *testing.T) {
-	c := up(t, 1)
+	c := up(t, 1, nil)
 	r := newRecord(t)
 	s := spec()
 	s.Timeout = time.Minute // nothing may be given up here, however busy the machine
@@ -136,15 +139,15 @@ func TestRecordIsWhole(t *testing.T) {
 // tell the truth about every acknowledged write, and the watcher of the
 // crashed member must go on where it was.
 func TestLeaderCrash(t *testing.T) {
-	c := up(t, 3)
+	c := up(t, 3, nil)
 	r := newRecord(t)
 	l := start(t, c, spec(), r)
 	until(t, "200 acknowledged writes", func() bool { return l.Acked() >= 200 })
-	victim := c.members[leader(t, c)]
-	victim.kill()
+	victim := leader(t, c)
+	signal(t, victim, "KILL")
 	before := l.Acked()
 	until(t, "200 more without the old leader", func() bool { return l.Acked() >= before+200 })
-	victim.start(t)
+	testenv.Must(t, victim.Etcd.Start(t.Context()))
 	before = l.Acked()
 	until(t, "200 more with it", func() bool { return l.Acked() >= before+200 })
 	stop(t, l)
@@ -202,21 +205,20 @@ func TestLeaderCrash(t *testing.T) {
 			}
 		}
 	}
-	if begins[victim.name] < 2 {
-		t.Errorf("the watcher of %s began %d times, want again after the crash", victim.name, begins[victim.name])
+	if begins[victim.Name] < 2 {
+		t.Errorf("the watcher of %s began %d times, want again after the crash", victim.Name, begins[victim.Name])
 	}
 }
 
 // A write through a paused member is not refused: it hangs, and may happen.
 func TestPausedMemberIsUnknown(t *testing.T) {
-	c := up(t, 1)
+	c := up(t, 1, nil)
 	s := spec()
 	s.Timeout = 200 * time.Millisecond
 	r := newRecord(t)
 	l := start(t, c, s, r)
 	until(t, "20 acknowledged writes", func() bool { return l.Acked() >= 20 })
-	m := c.members[0]
-	m.signal(syscall.SIGSTOP)
+	signal(t, c.Nodes[0], "STOP")
 	acked := -1
 	until(t, "nothing to be acknowledged any more", func() bool {
 		was := acked
@@ -224,7 +226,7 @@ func TestPausedMemberIsUnknown(t *testing.T) {
 		time.Sleep(2 * s.Timeout)
 		return was == acked
 	})
-	m.signal(syscall.SIGCONT)
+	signal(t, c.Nodes[0], "CONT")
 	until(t, "writes to be acknowledged again", func() bool { return l.Acked() > acked })
 	stop(t, l)
 	ops, _ := r.read(t)
@@ -245,7 +247,7 @@ func TestPausedMemberIsUnknown(t *testing.T) {
 // A spare host takes part once a member votes there, and its watcher sees
 // everything from the beginning.
 func TestSpareJoins(t *testing.T) {
-	c := up(t, 2)
+	c := up(t, 2, nil)
 	c.Spec.Members = 1 // what the drill says; that the second is up already is its luck
 	r := newRecord(t)
 	l := start(t, c, spec(), r)
@@ -272,11 +274,11 @@ func TestSpareJoins(t *testing.T) {
 // At the end of a drill no member may answer. Then the record says that the load could
 // not look, and Stop says so too.
 func TestNobodyAnswersInTheEnd(t *testing.T) {
-	c := up(t, 1)
+	c := up(t, 1, nil)
 	r := newRecord(t)
 	l := start(t, c, spec(), r)
 	until(t, "20 acknowledged writes", func() bool { return l.Acked() >= 20 })
-	c.members[0].kill()
+	signal(t, c.Nodes[0], "KILL")
 	ctx, cancel := context.WithTimeout(context.Background(), time.Second)
 	defer cancel()
 	if err := l.Stop(ctx); err == nil {
@@ -294,7 +296,7 @@ func TestNobodyAnswersInTheEnd(t *testing.T) {
 }
 
 func TestStartRefuses(t *testing.T) {
-	c := &cluster{Cluster: &lab.Cluster{Spec: lab.Spec{Members: 1}, Nodes: []*lab.Node{{Name: "m1", Etcd: lab.Etcd{ClientURL: "http://127.0.0.1:1"}}}}}
+	c := &lab.Cluster{Spec: lab.Spec{Members: 1}, Nodes: []*lab.Node{{Name: "m1", Etcd: lab.Etcd{ClientURL: "http://127.0.0.1:1"}}}}
 	for name, change := range map[string]func(*lab.LoadSpec){
 		"nobody there":   func(*lab.LoadSpec) {},
 		"no such member": func(s *lab.LoadSpec) { s.Through.Text = "m7" },
@@ -307,7 +309,7 @@ func TestStartRefuses(t *testing.T) {
 			r := newRecord(t)
 			ctx, cancel := context.WithTimeout(context.Background(), 100*time.Millisecond)
 			defer cancel()
-			if l, err := load.Start(ctx, c.Cluster, s, r.history, r.journal, 1); err == nil {
+			if l, err := load.Start(ctx, c, s, r.history, r.journal, 1); err == nil {
 				l.Stop(ctx)
 				t.Fatal("no error")
 			}
@@ -316,40 +318,22 @@ func TestStartRefuses(t *testing.T) {
 	}
 }
 
-// leader finds the leader.
-func leader(t testing.TB, c *cluster) int {
-	t.Helper()
-	found := -1
-	until(t, "a leader", func() bool {
-		for i, m := range c.Nodes {
-			client := connect(t, m.Etcd.ClientURL)
-			ctx, cancel := context.WithTimeout(context.Background(), time.Second)
-			st, err := client.Status(ctx, m.Etcd.ClientURL)
-			cancel()
-			client.Close()
-			if err == nil && st.Leader == st.Header.MemberId {
-				found = i
-				return true
-			}
-		}
-		return false
-	})
-	return found
-}
-
 // A watcher whose next revision was compacted away says so and goes on with
 // what is left; the judge takes that for an explanation.
 func TestWatchAcrossCompaction(t *testing.T) {
-	c := up(t, 3)
+	c := up(t, 3, nil)
 	r := newRecord(t)
 	l := start(t, c, spec(), r)
 	until(t, "100 acknowledged writes", func() bool { return l.Acked() >= 100 })
-	victim := (leader(t, c) + 1) % 3
-	c.members[victim].kill()
+	leading := leader(t, c)
+	victim := c.Nodes[(slices.Index(c.Nodes, leading)+1)%3]
+	signal(t, victim, "KILL")
 	before := l.Acked()
 	until(t, "300 more", func() bool { return l.Acked() >= before+300 })
-	compact(t, c.Nodes[(victim+1)%3].Etcd.ClientURL)
-	c.members[victim].start(t)
+	newest, err := etcd.RevisionOf(t.Context(), c.Cluster, leading, false)
+	testenv.Must(t, err)
+	testenv.Must(t, etcd.Compact(t.Context(), c.Env, leading, newest, false))
+	testenv.Must(t, victim.Etcd.Start(t.Context()))
 	before = l.Acked()
 	until(t, "100 more", func() bool { return l.Acked() >= before+100 })
 	stop(t, l)
@@ -368,32 +352,15 @@ func TestWatchAcrossCompaction(t *testing.T) {
 	}
 }
 
-// compact throws away everything but the newest revision.
-func compact(t *testing.T, url string) {
-	t.Helper()
-	client := connect(t, url)
-	defer client.Close()
-	ctx, cancel := context.WithTimeout(context.Background(), 10*time.Second)
-	defer cancel()
-	resp, err := client.Get(ctx, "x")
-	if err != nil {
-		t.Fatal(err)
-	}
-	if _, err := client.Compact(ctx, resp.Header.Revision); err != nil {
-		t.Fatal(err)
-	}
-}
-
 // When the quota is used up, no write is acknowledged, but some may have been applied. Reads
 // go on.
 func TestNoSpaceIsUnknown(t *testing.T) {
-	c := up(t, 1, "--quota-backend-bytes", "2097152")
+	c := up(t, 1, map[string]string{"quota-backend-bytes": "2097152"})
 	s := spec()
 	s.Size, s.Deletes = 16<<10, 0 // etcd still takes deletions then
 	r := newRecord(t)
 	l := start(t, c, s, r)
-	client := connect(t, c.Nodes[0].Etcd.ClientURL)
-	defer client.Close()
+	client := labtest.Connect(t, c.Cluster)
 	until(t, "the quota to be used up", func() bool {
 		ctx, cancel := context.WithTimeout(context.Background(), 5*time.Second)
 		defer cancel()
@@ -423,7 +390,7 @@ func TestNoSpaceIsUnknown(t *testing.T) {
 
 // Many clients share few connections, and all of them come to work.
 func TestThousandClients(t *testing.T) {
-	c := up(t, 3)
+	c := up(t, 3, nil)
 	s := spec()
 	s.Clients, s.Timeout = 1000, time.Minute
 	r := newRecord(t)
