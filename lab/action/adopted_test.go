@@ -13,10 +13,7 @@ import (
 // the cluster's own keys.
 func TestKeysOnAdoptedCluster(t *testing.T) {
 	t.Parallel()
-	if testing.Short() {
-		t.Skip("starts etcd")
-	}
-	l := labtest.Up(t, 1, 0, nil)
+	l := up(t, 1, 0, nil)
 	l.Put(t, "/registry/events/a", "1", "color", "theirs")
 	l.Spec.Adopt = &lab.Adopt{Name: "prod", Confirmed: "prod"}
 	parts := engine.NewParts()

@@ -56,18 +56,11 @@ func TestAPIObjects(t *testing.T) {
 			return err
 		})
 	}
-	refuses := func(text string, v lab.Action, args ...string) {
-		t.Helper()
-		if err := b.do(t, v, args...); err == nil || !strings.Contains(err.Error(), text) {
-			t.Errorf("%T %v: %v, want %q", v, args, err, text)
-		}
-	}
-
 	b.must(t, &action.APIDeploy{}, "name=web", "replicas=2", "evict-after=10s")
 	waitForPods("labelSelector", "app=web", 2)
 	b.must(t, &action.APIScale{}, "name=web", "replicas=3")
 	waitForPods("labelSelector", "app=web", 3)
-	refuses("not found", &action.APIScale{}, "name=other", "replicas=3")
+	b.fails(t, "not found", &action.APIScale{}, "name=other", "replicas=3")
 
 	file := testenv.TempFile(t, "objects.yaml", nodeWithPods)
 	b.must(t, &action.APIApply{}, "file="+file)
@@ -79,13 +72,13 @@ func TestAPIObjects(t *testing.T) {
 	if notes := b.Notes(); !strings.Contains(notes, "drained, evicted Pods: 1") {
 		t.Errorf("the journal does not say what was evicted: %s", notes)
 	}
-	refuses(`has no kind "v1 Color"`, &action.APIApply{}, "manifest={apiVersion: v1, kind: Color, metadata: {name: a}}")
+	b.fails(t, `has no kind "v1 Color"`, &action.APIApply{}, "manifest={apiVersion: v1, kind: Color, metadata: {name: a}}")
 
 	b.must(t, &action.APIDelete{}, "kind=deploy", "name=default/web")
 	waitForPods("labelSelector", "app=web", 0)
-	refuses("not found", &action.APIDelete{}, "kind=Deployment", "name=web")
-	refuses(`has no kind "color"`, &action.APIDelete{}, "kind=color", "name=web")
-	refuses("without a namespace", &action.APIDelete{}, "kind=node", "name=default/m1")
+	b.fails(t, "not found", &action.APIDelete{}, "kind=Deployment", "name=web")
+	b.fails(t, `has no kind "color"`, &action.APIDelete{}, "kind=color", "name=web")
+	b.fails(t, "without a namespace", &action.APIDelete{}, "kind=node", "name=default/m1")
 	b.must(t, &action.APIPut{}, "name=color", "value=blue")
 	b.must(t, &action.APIDelete{}, "kind=configmap", "all=true")
 	if _, err := kube.GetConfigMap(t.Context(), server, "color"); !kube.IsNotFound(err) {

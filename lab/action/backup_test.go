@@ -34,9 +34,7 @@ func TestBackups(t *testing.T) {
 	b.must(t, &action.Etcdctl{}, "args=get,kept", "says=noon")
 
 	b.must(t, &action.BackupExport{}, "backup=noon", "file=noon.tar")
-	if err := b.do(t, &action.BackupExport{}, "backup=noon", "file=noon.zip"); err == nil || !strings.Contains(err.Error(), "ends with .tar") {
-		t.Errorf("an archive of another name: %v", err)
-	}
+	b.fails(t, "ends with .tar", &action.BackupExport{}, "backup=noon", "file=noon.zip")
 	b.must(t, &action.BackupDelete{}, "backup=noon")
 	b.refused(t, "1 others", &action.BackupDelete{}, "backup=noon")
 	b.must(t, &action.BackupImport{}, "file=noon.tar")

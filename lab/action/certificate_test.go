@@ -37,9 +37,6 @@ func (b *bench) authority(t *testing.T, name string) *pki.PKI {
 }
 
 func TestCertificates(t *testing.T) {
-	if testing.Short() {
-		t.Skip("starts etcd")
-	}
 	t.Parallel()
 	b := up(t, 3, 0, nil)
 	old, next := b.authority(t, pki.OldCA), b.authority(t, pki.NewCA)
@@ -129,14 +126,9 @@ func TestCertificates(t *testing.T) {
 }
 
 func TestCertificatesNeedTLS(t *testing.T) {
-	if testing.Short() {
-		t.Skip("starts etcd")
-	}
 	t.Parallel()
 	b := up(t, 1, 0, func(s *lab.Spec) { s.TLS = "off" })
 	for _, v := range []lab.Action{&action.Renew{}, &action.Trust{CA: "old"}} {
-		if err := b.do(t, v, "member=m1"); err == nil || !strings.Contains(err.Error(), "no certificates") {
-			t.Errorf("%T: %v", v, err)
-		}
+		b.fails(t, "no certificates", v, "member=m1")
 	}
 }

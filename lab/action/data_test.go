@@ -1,7 +1,6 @@
 package action_test
 
 import (
-	"context"
 	"fmt"
 	"os"
 	"path/filepath"
@@ -12,37 +11,21 @@ import (
 	clientv3 "go.etcd.io/etcd/client/v3"
 
 	"github.com/etcdrill/etcdrill/drivers/local/labtest"
+	"github.com/etcdrill/etcdrill/fixtures/testenv"
 	"github.com/etcdrill/etcdrill/lab"
 	"github.com/etcdrill/etcdrill/lab/action"
 	"github.com/etcdrill/etcdrill/lab/backup"
-	"github.com/etcdrill/etcdrill/lab/etcd"
 	"github.com/etcdrill/etcdrill/lab/etcd/datadir"
 )
 
 // read asks the cluster, past all actions.
 func (b *bench) read(t *testing.T, key string, opts ...clientv3.OpOption) *clientv3.GetResponse {
 	t.Helper()
-	cli, err := etcd.Client(b.Cluster, b.Nodes[:b.Spec.Members]...)
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer cli.Close()
-	ctx, cancel := context.WithTimeout(t.Context(), 30*time.Second)
-	defer cancel()
-	r, err := cli.Get(ctx, key, opts...)
+	r, err := labtest.Connect(t, b.Cluster).Get(testenv.Within(t, 30*time.Second), key, opts...)
 	if err != nil {
 		t.Fatal(err)
 	}
 	return r
-}
-
-func (b *bench) value(t *testing.T, key string) string {
-	t.Helper()
-	r := b.read(t, key)
-	if len(r.Kvs) == 0 {
-		return "(absent)"
-	}
-	return string(r.Kvs[0].Value)
 }
 
 func TestData(t *testing.T) {
@@ -51,9 +34,7 @@ func TestData(t *testing.T) {
 
 	t.Run("put through every member", func(t *testing.T) {
 		b.must(t, &action.Put{}, "key=Gabon", "value=Bona nit", "through=all")
-		if got := b.value(t, "Gabon"); got != "Bona nit" {
-			t.Errorf("Gabon is %q", got)
-		}
+		b.Has(t, "Gabon", "Bona nit")
 		commands := b.Commands()
 		if len(commands) != 3 {
 			t.Fatalf("%d commands journaled, want one per member", len(commands))
@@ -62,9 +43,7 @@ func TestData(t *testing.T) {
 			t.Errorf("the journal does not show what an operator would type: %s", line)
 		}
 		b.must(t, &action.Put{}, "key=-dash", "value=--prefix", "through=m2")
-		if got := b.value(t, "-dash"); got != "--prefix" {
-			t.Errorf("-dash is %q", got)
-		}
+		b.Has(t, "-dash", "--prefix")
 		b.Notes()
 	})
 	t.Run("get", func(t *testing.T) {
@@ -80,21 +59,13 @@ func TestData(t *testing.T) {
 	t.Run("txn", func(t *testing.T) {
 		key := `k "quoted" ü`
 		b.must(t, &action.Txn{}, "key="+key, "then=one \\ two")
-		if got := b.value(t, key); got != `one \ two` {
-			t.Errorf("created as %q", got)
-		}
+		b.Has(t, key, `one \ two`)
 		b.must(t, &action.Txn{}, "key="+key, "then=not this", "else=three")
-		if got := b.value(t, key); got != "three" {
-			t.Errorf("it was there, and is %q", got)
-		}
+		b.Has(t, key, "three")
 		b.must(t, &action.Txn{}, "key="+key, "is=three", "then=four")
-		if got := b.value(t, key); got != "four" {
-			t.Errorf("compared and is %q", got)
-		}
+		b.Has(t, key, "four")
 		b.must(t, &action.Txn{}, "key="+key, "is=three", "then=five")
-		if got := b.value(t, key); got != "four" {
-			t.Errorf("did not compare, and is %q", got)
-		}
+		b.Has(t, key, "four")
 		v := &action.Txn{Also: map[string]string{"t/2": "b", "t/3": `"c"`}}
 		b.must(t, v, "key=t/1", "then=a", "read="+key, "read-revision=2")
 		r := b.read(t, "t/", clientv3.WithPrefix())
@@ -103,19 +74,14 @@ func TestData(t *testing.T) {
 		}
 		b.must(t, &action.Txn{}, "key=t/1", "guard=t/", "prefix=true", "is=a", "then=all", "else=not all")
 		b.must(t, &action.Txn{}, "key=t/2", "guard=t/2", "prefix=true", "is=b", "then=one")
-		if one, two := b.value(t, "t/1"), b.value(t, "t/2"); one != "not all" || two != "one" {
-			t.Errorf("after a comparison of all keys, t/1 is %q and t/2 is %q", one, two)
-		}
+		b.Has(t, "t/1", "not all")
+		b.Has(t, "t/2", "one")
 		b.refused(t, "future revision", &action.Txn{}, "key=t/4", "then=a", "read=t/1", "read-revision=1000000")
-		if got := b.value(t, "t/4"); got != "(absent)" {
-			t.Errorf("refused, and t/4 is %q", got)
-		}
+		b.Has(t, "t/4", "")
 	})
 	t.Run("etcdctl with input", func(t *testing.T) {
 		b.must(t, &action.Etcdctl{}, "args=put,typed", "input=Bon dia")
-		if got := b.value(t, "typed"); got != "Bon dia" {
-			t.Errorf("typed is %q", got)
-		}
+		b.Has(t, "typed", "Bon dia")
 	})
 	t.Run("delete", func(t *testing.T) {
 		for i := range 3 {
@@ -155,12 +121,8 @@ func TestData(t *testing.T) {
 		}
 		b.must(t, &action.Keepalive{}, "name=a")
 		b.must(t, &action.Revoke{}, "name=a")
-		if got := b.value(t, "leased"); got != "(absent)" {
-			t.Errorf("leased is %q after its lease was revoked", got)
-		}
-		if err := b.do(t, &action.Keepalive{}, "name=a"); err == nil || !strings.Contains(err.Error(), "has expired") {
-			t.Errorf("renewal of what has ended: %v", err)
-		}
+		b.Has(t, "leased", "")
+		b.fails(t, "has expired", &action.Keepalive{}, "name=a")
 	})
 	t.Run("compact and defrag", func(t *testing.T) {
 		b.must(t, &action.Delete{}, "key=s/", "prefix=true")
@@ -198,9 +160,7 @@ func TestData(t *testing.T) {
 		if now := b.read(t, "x").Header.Revision; err != nil || rev < now {
 			t.Errorf("revision %d, %v, want %d", rev, err, now)
 		}
-		if err := b.do(t, &action.Snapshot{}, "member=m2", "file=backup/one.db"); err == nil || !strings.Contains(err.Error(), "already exists") {
-			t.Errorf("overwritten without being told: %v", err)
-		}
+		b.fails(t, "already exists", &action.Snapshot{}, "member=m2", "file=backup/one.db")
 		b.must(t, &action.Snapshot{}, "member=m2", "file=backup/one.db", "replace=true")
 	})
 	t.Run("snapshot store", func(t *testing.T) {
@@ -274,9 +234,7 @@ func believe(t *testing.T, b *bench) {
 		})
 	}
 	t.Run("snapshot", func(t *testing.T) {
-		if err := fake.do(t, &action.Snapshot{}, "member=m1", "file=never.db"); err == nil || !strings.Contains(err.Error(), "cannot be read") {
-			t.Errorf("a snapshot that is not there: %v", err)
-		}
+		fake.fails(t, "cannot be read", &action.Snapshot{}, "member=m1", "file=never.db")
 	})
 }
 

@@ -12,6 +12,7 @@ import (
 	"github.com/etcdrill/etcdrill/fixtures/testenv"
 	"github.com/etcdrill/etcdrill/lab"
 	"github.com/etcdrill/etcdrill/lab/action"
+	"github.com/etcdrill/etcdrill/lab/etcd"
 )
 
 func TestMain(m *testing.M) { labtest.Main(m) }
@@ -71,30 +72,42 @@ func (b *bench) refused(t *testing.T, text string, v lab.Action, args ...string)
 	}
 }
 
+// fails wants an error of any kind that says text.
+func (b *bench) fails(t *testing.T, text string, v lab.Action, args ...string) {
+	t.Helper()
+	if err := b.do(t, v, args...); err == nil || !strings.Contains(err.Error(), text) {
+		t.Errorf("%T %v: %v, want %q", v, args, err, text)
+	}
+}
+
 // status is what a look says of one node.
 func (b *bench) status(t *testing.T, name string) lab.Status {
 	t.Helper()
-	for _, s := range b.Look(t.Context()) {
-		if s.Name == name {
-			return s
-		}
+	s, found := lab.FindStatus(b.Look(t.Context()), name)
+	if !found {
+		t.Fatalf("no node %s", name)
 	}
-	t.Fatalf("no node %s", name)
-	return lab.Status{}
+	return s
 }
 
 // leader waits for a leader and names it.
 func (b *bench) leader(t *testing.T) string {
 	t.Helper()
-	name := ""
-	testenv.Until(t, 30*time.Second, "a leader", func(ctx context.Context) error {
-		names, err := lab.ResolveSelector("leader", b.Look(ctx), b.Rand)
-		if err == nil {
-			name = names[0]
-		}
-		return err
-	})
-	return name
+	m, _, err := etcd.WaitForLeader(t.Context(), b.Env, 30*time.Second)
+	testenv.Must(t, err)
+	return m.Name
+}
+
+// states are those of the members' processes, by name.
+func (b *bench) states(t *testing.T) map[string]lab.ServiceState {
+	t.Helper()
+	all := map[string]lab.ServiceState{}
+	for _, m := range b.Nodes {
+		state, err := m.Etcd.State(t.Context())
+		testenv.Must(t, err)
+		all[m.Name] = state
+	}
+	return all
 }
 
 // other is a node that is none of the given, in order of name.

@@ -140,21 +140,10 @@ func TestMembership(t *testing.T) {
 func TestProcess(t *testing.T) {
 	t.Parallel()
 	b := up(t, 3, 0, nil)
-	lives := func() map[string]lab.ServiceState {
-		out := map[string]lab.ServiceState{}
-		for _, m := range b.Nodes {
-			st, err := m.Etcd.State(t.Context())
-			if err != nil {
-				t.Fatal(err)
-			}
-			out[m.Name] = st
-		}
-		return out
-	}
 	leader := b.leader(t)
 	term := b.status(t, leader).Term
 	b.must(t, &action.Stop{}, "member="+leader)
-	if lives()[leader].Running {
+	if b.states(t)[leader].Running {
 		t.Error("stopped, and runs")
 	}
 	if b.leader(t); b.status(t, b.leader(t)).Term <= term {
@@ -165,15 +154,15 @@ func TestProcess(t *testing.T) {
 	if s := b.status(t, leader); !s.Up {
 		t.Errorf("ready, and does not answer: %+v", s)
 	}
-	first := lives()
+	first := b.states(t)
 	b.must(t, &action.Restart{}, "member=all", "rolling=true")
-	for name, st := range lives() {
+	for name, st := range b.states(t) {
 		if !st.Running || st.PID == first[name].PID && st.Started == first[name].Started {
 			t.Errorf("%s was not restarted: %+v", name, st)
 		}
 	}
 	// At once, and without the leader, which would wait for a new leader.
-	first = lives()
+	first = b.states(t)
 	var two []string
 	for _, m := range b.Nodes {
 		if m.Name != b.leader(t) {
@@ -181,7 +170,7 @@ func TestProcess(t *testing.T) {
 		}
 	}
 	b.must(t, &action.Restart{}, "member="+strings.Join(two, ", "))
-	for name, st := range lives() {
+	for name, st := range b.states(t) {
 		if again := first[name].PID != st.PID; again != slices.Contains(two, name) {
 			t.Errorf("%s restarted: %v; only %v were to be", name, again, two)
 		}
@@ -197,13 +186,13 @@ func TestProcess(t *testing.T) {
 	}
 	mv(m3.Etcd.DataDir, m3.Etcd.DataDir+".away")
 	b.refused(t, "begin with nothing", &action.Start{}, "member=m3", "state=new")
-	if lives()["m3"].Running {
+	if b.states(t)["m3"].Running {
 		t.Error("refused, and runs")
 	}
 	// It may be made to, and its end, right away or soon, is no error of the start.
 	b.must(t, &action.Start{}, "member=m3", "state=new", "empty=true")
 	if err := lab.Until(t.Context(), "m3 to find that it was bootstrapped before", func(context.Context) error {
-		if lives()["m3"].Running {
+		if b.states(t)["m3"].Running {
 			return errors.New("it runs")
 		}
 		return nil
@@ -269,9 +258,7 @@ func TestForceNewCluster(t *testing.T) {
 	}
 	before := b.status(t, "m1").Cluster
 	b.must(t, &action.ForceNewCluster{}, "member=m1")
-	if got := b.value(t, "kept"); got != "yes" {
-		t.Errorf("kept is %q", got)
-	}
+	b.Has(t, "kept", "yes")
 	b.counts(t, 1, 0)
 	if after := b.status(t, "m1"); after.Cluster != before {
 		t.Errorf("cluster id %s, was %s: it is known to stay", after.Cluster, before)
@@ -300,9 +287,7 @@ func TestLoopbackMember(t *testing.T) {
 	b.must(t, &action.MemberAdd{}, "member=m2")
 	b.must(t, &action.MemberPromote{})
 	b.counts(t, 2, 0)
-	if got := b.value(t, "a"); got != "b" {
-		t.Errorf("a is %q", got)
-	}
+	b.Has(t, "a", "b")
 }
 
 func TestWatchAndWait(t *testing.T) {
@@ -344,13 +329,9 @@ func TestWatchAndWait(t *testing.T) {
 		t.Errorf("closed: %v, the last copy: %v", err, many[49].Ended())
 	}
 	b.Held = nil
-	if err := b.do(t, &action.Watch{}, "name=w", "key=w"); err == nil || !strings.Contains(err.Error(), "only a drill") {
-		t.Errorf("by hand: %v", err)
-	}
+	b.fails(t, "only a drill", &action.Watch{}, "name=w", "key=w")
 	b.Held = &lab.Held{}
-	if err := b.do(t, &action.Wait{}); err == nil || !strings.Contains(err.Error(), "`for`") {
-		t.Errorf("wait without a time: %v", err)
-	}
+	b.fails(t, "`for`", &action.Wait{})
 	start := time.Now()
 	if err := (&action.Wait{}).Do(ctx, &lab.Env{For: 30 * time.Millisecond}); err != nil || time.Since(start) < 30*time.Millisecond {
 		t.Errorf("waited %s, %v", time.Since(start), err)

@@ -13,7 +13,6 @@ import (
 	"github.com/etcdrill/etcdrill/lab"
 	"github.com/etcdrill/etcdrill/lab/action"
 	"github.com/etcdrill/etcdrill/lab/drill"
-	"github.com/etcdrill/etcdrill/lab/etcd"
 	"github.com/etcdrill/etcdrill/lab/inspect/survey"
 	"github.com/etcdrill/etcdrill/lab/operation"
 	"github.com/etcdrill/etcdrill/lab/recovery/members"
@@ -89,9 +88,7 @@ func TestOperations(t *testing.T) {
 	if x, ok := b.ListMembers(t).Of(m4); !ok || x.Learner || x.HexID() == old {
 		t.Errorf("m4 after the way back: %+v, was %s", x, old)
 	}
-	if got := b.value(t, "kept"); got != "yes" {
-		t.Errorf("kept is %q", got)
-	}
+	b.Has(t, "kept", "yes")
 }
 
 // What a drill gives to an operation is one list of arguments, also in the record
@@ -152,24 +149,11 @@ func TestOneByOne(t *testing.T) {
 	t.Parallel()
 	b := up(t, 3, 0, func(s *lab.Spec) { s.Quota = 16 << 20 })
 	b.limit = time.Minute
-	pids := func() map[string]int {
-		out := map[string]int{}
-		for _, m := range b.Nodes {
-			st, err := m.Etcd.State(t.Context())
-			if err != nil {
-				t.Fatal(err)
-			}
-			if st.Running {
-				out[m.Name] = st.PID
-			}
-		}
-		return out
-	}
-	before, first := pids(), b.leader(t)
+	before, first := b.states(t), b.leader(t)
 	b.must(t, perform("rolling-restart"), "cut=5") // two records a step: in the middle of the second one's stop
 	b.must(t, &action.Resume{})
-	for name, pid := range pids() {
-		if pid == before[name] {
+	for name, state := range b.states(t) {
+		if state.PID == before[name].PID {
 			t.Errorf("%s was not restarted", name)
 		}
 	}
@@ -179,12 +163,12 @@ func TestOneByOne(t *testing.T) {
 
 	out := b.leader(t)
 	b.must(t, perform("suspend"), "member="+out)
-	if now := b.leader(t); now == out || pids()[out] != 0 {
-		t.Errorf("%s was suspended: leader %s, processes %v", out, now, pids())
+	if now := b.leader(t); now == out || b.states(t)[out].Running {
+		t.Errorf("%s was suspended: leader %s, processes %v", out, now, b.states(t))
 	}
 	b.refused(t, "would lose quorum", perform("suspend"), "member="+b.leader(t))
 	b.must(t, perform("unsuspend"))
-	if pids()[out] == 0 {
+	if !b.states(t)[out].Running {
 		t.Errorf("%s was not started again", out)
 	}
 
@@ -194,9 +178,7 @@ func TestOneByOne(t *testing.T) {
 	if n := b.Notes(); strings.Count(n, "nothing to do") != 2 {
 		t.Errorf("without an alarm, without free space: %s", n)
 	}
-	if err := b.do(t, perform("free-space"), "cut=99"); err == nil || !strings.Contains(err.Error(), "before it had that many records") {
-		t.Errorf("a cut behind the end: %v", err)
-	}
+	b.fails(t, "before it had that many records", perform("free-space"), "cut=99")
 	cli := labtest.Connect(t, b.Cluster)
 	ctx, cancel := context.WithTimeout(t.Context(), 30*time.Second)
 	defer cancel()
@@ -213,7 +195,7 @@ func TestOneByOne(t *testing.T) {
 	if _, err := cli.Put(ctx, "big", value); err != nil {
 		t.Errorf("after space was freed: %s", err)
 	}
-	if alarms, err := etcd.Alarms(ctx, &lab.Env{Cluster: b.Cluster}, b.Nodes[0]); err != nil || len(alarms) > 0 {
-		t.Errorf("%v %v", alarms, err)
+	if alarms := b.alarms(t); len(alarms) > 0 {
+		t.Error(alarms)
 	}
 }

@@ -12,6 +12,8 @@ import (
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 	clientv3 "go.etcd.io/etcd/client/v3"
 
+	"github.com/etcdrill/etcdrill/drivers/local/labtest"
+	"github.com/etcdrill/etcdrill/fixtures/testenv"
 	"github.com/etcdrill/etcdrill/lab"
 	"github.com/etcdrill/etcdrill/lab/action"
 	"github.com/etcdrill/etcdrill/lab/etcd"
@@ -46,16 +48,10 @@ func (b *bench) rot(t *testing.T, name, was, is string) {
 	b.must(t, &action.Start{}, "member="+name, "ready=true")
 }
 
-// alarmed are the alarms of the cluster.
-func (b *bench) alarmed(t *testing.T, through string) []string {
+// alarms are those of the cluster, as m1 knows them.
+func (b *bench) alarms(t *testing.T) []string {
 	t.Helper()
-	m, err := b.Node(through)
-	if err != nil {
-		t.Fatal(err)
-	}
-	ctx, cancel := context.WithTimeout(t.Context(), 30*time.Second)
-	defer cancel()
-	alarms, err := etcd.Alarms(ctx, &lab.Env{Cluster: b.Cluster}, m)
+	alarms, err := etcd.Alarms(testenv.Within(t, 30*time.Second), &lab.Env{Cluster: b.Cluster}, b.Nodes[0])
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -82,14 +78,7 @@ func (b *bench) reads(t *testing.T, key, want string, through ...string) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		cli, err := etcd.Client(b.Cluster, m)
-		if err != nil {
-			t.Fatal(err)
-		}
-		ctx, cancel := context.WithTimeout(t.Context(), 30*time.Second)
-		r, err := cli.Get(ctx, key)
-		cancel()
-		cli.Close()
+		r, err := labtest.Connect(t, b.Cluster, m).Get(testenv.Within(t, 30*time.Second), key)
 		if err != nil || len(r.Kvs) != 1 || string(r.Kvs[0].Value) != want {
 			t.Errorf("%s through %s: %v, %v; want %q", key, name, r, err, want)
 		}
@@ -127,7 +116,7 @@ func TestRepair(t *testing.T) {
 	if n := b.Notes(); !strings.Contains(n, "Only the alarm") || !strings.Contains(n, "CORRUPT of dead") {
 		t.Errorf("an alarm without damage: %s", n)
 	}
-	if alarms := b.alarmed(t, "m1"); len(alarms) > 0 || id("m3") != m3 {
+	if alarms := b.alarms(t); len(alarms) > 0 || id("m3") != m3 {
 		t.Errorf("alarms %v, m3 is %s and was %s", alarms, id("m3"), m3)
 	}
 
@@ -151,7 +140,7 @@ func TestRepair(t *testing.T) {
 	b.must(t, &action.Resume{})
 	b.reads(t, "truth", "what-is-right", "m1", "m2", "m3")
 	b.counts(t, 3, 0)
-	if alarms := b.alarmed(t, "m1"); len(alarms) > 0 || id("m3") == m3 {
+	if alarms := b.alarms(t); len(alarms) > 0 || id("m3") == m3 {
 		t.Errorf("alarms %v, m3 is %s and was %s", alarms, id("m3"), m3)
 	}
 	node, err := b.Node("m3")
@@ -194,7 +183,7 @@ func TestRepairWithoutMajority(t *testing.T) {
 	b.must(t, &action.Resume{})
 	b.counts(t, 3, 0)
 	b.reads(t, "truth", "what-is-right", "m1", "m2", "m3")
-	if alarms := b.alarmed(t, "m1"); len(alarms) > 0 {
+	if alarms := b.alarms(t); len(alarms) > 0 {
 		t.Error(alarms)
 	}
 }

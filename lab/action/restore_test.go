@@ -1,7 +1,6 @@
 package action_test
 
 import (
-	"strings"
 	"testing"
 
 	"github.com/etcdrill/etcdrill/drivers/local/labtest"
@@ -27,9 +26,7 @@ func TestRestoreActions(t *testing.T) {
 	}
 	b.must(t, &action.Copy{}, "member=m1", "from=data", "to=nightly")
 	b.must(t, &action.Copy{}, "member=m1", "from=nightly", "to=data", "replace=true")
-	if err := b.do(t, &action.Copy{}, "member=m1", "from=data", "to=nightly"); err == nil || !strings.Contains(err.Error(), "already exists") {
-		t.Errorf("copied over another: %v", err)
-	}
+	b.fails(t, "already exists", &action.Copy{}, "member=m1", "from=data", "to=nightly")
 	b.must(t, &action.Start{}, "member=m1", "ready=true")
 	b.refused(t, "is running, so its data", &action.Copy{}, "member=m1", "from=nightly", "to=data", "replace=true")
 	for _, args := range [][]string{{"from=../x", "to=y"}, {"from=x", "to=/y"}, {"from=x", "to=x"}} {
