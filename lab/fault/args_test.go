@@ -3,7 +3,6 @@ package fault_test
 import (
 	"context"
 	"errors"
-	"reflect"
 	"strings"
 	"testing"
 	"time"
@@ -12,31 +11,6 @@ import (
 	"github.com/etcdrill/etcdrill/lab/drill"
 	"github.com/etcdrill/etcdrill/lab/fault"
 )
-
-// faults are one of each.
-func faults() []lab.Fault {
-	return []lab.Fault{&fault.Crash{}, &fault.Stop{}, &fault.Pause{}, &fault.Wipe{}, &fault.Cut{}, &fault.Slow{},
-		&fault.Throttle{}, &fault.Fill{}, &fault.Overload{}, &fault.SlowDisk{}, &fault.FailDisk{}, &fault.Corrupt{}, &fault.TakePort{}, &fault.PowerOff{}, &fault.ClockStep{}, &fault.FillDisk{},
-		&fault.Certificate{}, &fault.DNS{}, &fault.Snapshot{}}
-}
-
-func TestWords(t *testing.T) {
-	for _, f := range faults() {
-		name := reflect.TypeOf(f).Elem().Name()
-		drill.Defaults(f)
-		if d := f.Doc(); d == "" || strings.HasSuffix(d, ".") || strings.ToUpper(d[:1]) != d[:1] {
-			t.Errorf("%s: doc %q: expected an imperative that begins with a capital letter, without a full stop", name, d)
-		}
-		for _, a := range drill.Fields(f) {
-			if a.Doc == "" {
-				t.Errorf("%s: %s has no doc", name, a.Key)
-			}
-			if a.Need && a.Default != "" {
-				t.Errorf("%s: %s is required and has a default", name, a.Key)
-			}
-		}
-	}
-}
 
 func TestValid(t *testing.T) {
 	m := on("m1")

@@ -49,13 +49,11 @@ func TestBackup(t *testing.T) {
 	}
 	for what, text := range map[string]string{"flip": "the file is damaged", "truncate": "it is truncated", "mixed": "belongs to another backup", "missing": "part for host m1"} {
 		t.Run(what, func(t *testing.T) {
-			in := *b
-			in.t = t
 			f := &fault.Backup{Backup: "one", What: what}
 			if what == "mixed" {
 				f.From = "two"
 			}
-			in.cycle(f, 1, damaged(func() error {
+			b.in(t).cycle(f, 1, damaged(func() error {
 				e, err := store.Find(t.Context(), backup.OfHosts, one.Name)
 				if err != nil {
 					return err
@@ -73,9 +71,7 @@ func TestBackup(t *testing.T) {
 	}
 	for what, text := range map[string]string{"flip": "archive one.tar", "truncate": "archive one.tar", "missing": "its end", "outside": "outside", "link": "/etc/passwd"} {
 		t.Run("archive, "+what, func(t *testing.T) {
-			in := *b
-			in.t = t
-			in.cycle(&fault.Backup{File: "one.tar", What: what}, 1, damaged(func() error {
+			b.in(t).cycle(&fault.Backup{File: "one.tar", What: what}, 1, damaged(func() error {
 				_, err := (&backup.Import{Store: t.TempDir()}).Do(t.Context(), b.env("import"), archive)
 				return err
 			}, text))

@@ -3,7 +3,6 @@ package fault
 import (
 	"bytes"
 	"context"
-	"encoding/binary"
 	"errors"
 	"fmt"
 	"path"
@@ -14,6 +13,7 @@ import (
 
 	"go.etcd.io/etcd/api/v3/mvccpb"
 	clientv3 "go.etcd.io/etcd/client/v3"
+	"google.golang.org/protobuf/proto"
 
 	"github.com/etcdrill/etcdrill/lab"
 	"github.com/etcdrill/etcdrill/lab/etcd"
@@ -184,7 +184,11 @@ func (f *Corrupt) findValue(ctx context.Context, e *lab.Env, m *lab.Node) ([]byt
 	if err != nil {
 		return nil, err
 	}
-	record := encodeValue(kv)
+	kv.Lease = 0 // It would follow the value.
+	record, err := proto.Marshal(kv)
+	if err != nil {
+		return nil, err
+	}
 	return record, awaitRecord(ctx, m, record, fmt.Sprintf("the value of %q to be in the database of %s", kv.Key, m.Name))
 }
 
@@ -257,18 +261,6 @@ func (f *Corrupt) keyValue(ctx context.Context, e *lab.Env, m *lab.Node) (*mvccp
 		return nil, fmt.Errorf("%s has no value for %q that could be damaged", m.Name, f.Key)
 	}
 	return nil, fmt.Errorf("%s has no value that could be damaged: write one first", m.Name)
-}
-
-// encodeValue encodes a key and its value as in the database, up to the last byte of
-// the value.
-func encodeValue(kv *mvccpb.KeyValue) []byte {
-	b := binary.AppendUvarint([]byte{1<<3 | 2}, uint64(len(kv.Key)))
-	b = append(b, kv.Key...)
-	for i, n := range []int64{kv.CreateRevision, kv.ModRevision, kv.Version} {
-		b = binary.AppendUvarint(append(b, byte(i+2)<<3), uint64(n))
-	}
-	b = binary.AppendUvarint(append(b, 5<<3|2), uint64(len(kv.Value)))
-	return append(b, kv.Value...)
 }
 
 // Verify compares the files with the copy.

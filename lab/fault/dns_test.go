@@ -70,10 +70,7 @@ func TestDNS(t *testing.T) {
 	ie := b.env("inner")
 	b.aim(inner, ie)
 	never(t, inner, ie, "only the other fault is there")
-	if err := inner.Inject(t.Context(), ie); err != nil {
-		t.Fatal(err)
-	}
-	until(t, inner, ie, lab.Active)
+	b.begin(inner, ie)
 	b.heal(t, inner, ie, record(t, inner))
 	until(t, outer, oe, lab.Active)
 	b.heal(t, outer, oe, book)

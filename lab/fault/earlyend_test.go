@@ -2,10 +2,12 @@ package fault_test
 
 import (
 	"context"
+	"errors"
 	"strings"
 	"testing"
 	"time"
 
+	"github.com/etcdrill/etcdrill/fixtures/testenv"
 	"github.com/etcdrill/etcdrill/lab"
 	"github.com/etcdrill/etcdrill/lab/fault"
 )
@@ -24,15 +26,12 @@ func findEnd(t *testing.T, f lab.Fault, e *lab.Env) string {
 // awaitEnd requires that a fault notices that somebody else has undone it.
 func awaitEnd(t *testing.T, f lab.Fault, e *lab.Env) {
 	t.Helper()
-	ctx, cancel := context.WithTimeout(t.Context(), 30*time.Second)
-	defer cancel()
-	for ctx.Err() == nil {
-		if findEnd(t, f, e) != "" {
-			return
+	testenv.Until(t, 30*time.Second, "the end of the fault", func(context.Context) error {
+		if findEnd(t, f, e) == "" {
+			return errors.New("FindEnd doesn't see it")
 		}
-		_ = lab.Sleep(ctx, 20*time.Millisecond)
-	}
-	t.Error("the fault has ended, and FindEnd doesn't say so")
+		return nil
+	})
 }
 
 func TestFaultsNoticeTheirEnd(t *testing.T) {
@@ -52,7 +51,7 @@ func TestFaultsNoticeTheirEnd(t *testing.T) {
 	}
 	for name, f := range faults {
 		t.Run(name, func(t *testing.T) {
-			b := &bed{t, b.Cluster, b.look}
+			b := b.in(t)
 			e := b.env(name)
 			b.aim(f, e)
 			if err := f.Inject(t.Context(), e); err != nil {
@@ -82,21 +81,13 @@ func TestDiskFaultsSurviveARestart(t *testing.T) {
 	} {
 		e := b.env(f.Doc())
 		b.aim(f, e)
-		if err := f.Inject(t.Context(), e); err != nil {
-			t.Fatal(err)
-		}
-		until(t, f, e, lab.Active)
+		heal := b.begin(f, e)
 		if err := b.Nodes[0].Etcd.Stop(t.Context()); err != nil {
 			t.Fatal(err)
 		}
-		if err := b.Nodes[0].Etcd.Start(t.Context()); err != nil {
-			t.Fatal(err)
-		}
+		b.start(t, "m1")
 		until(t, f, e, lab.Active)
-		if err := f.Heal(t.Context(), e); err != nil {
-			t.Fatal(err)
-		}
-		until(t, f, e, lab.Healed)
+		heal()
 	}
 }
 

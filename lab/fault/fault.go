@@ -177,18 +177,9 @@ func healAndStart(ctx context.Context, e *lab.Env, t lab.Selector, heal func(*la
 // a new one added. If it can't find out, for example without a quorum, the answer is
 // no.
 func wasReplaced(ctx context.Context, e *lab.Env, m *lab.Node) bool {
-	was := ""
-	for _, s := range e.StatusesBefore {
-		if s.Name == m.Name {
-			was = s.ID
-		}
-	}
-	for _, s := range e.Look(ctx) {
-		if s.Name == m.Name {
-			return s.Absent || was != "" && s.ID != "" && s.ID != was
-		}
-	}
-	return false
+	was, _ := lab.FindStatus(e.StatusesBefore, m.Name)
+	now, _ := lab.FindStatus(e.Look(ctx), m.Name)
+	return now.Absent || was.ID != "" && now.ID != "" && now.ID != was.ID
 }
 
 // awaitSetup waits for the start script of a process, if it has one.

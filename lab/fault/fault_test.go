@@ -29,7 +29,7 @@ type life struct {
 func (b *bed) lives(n int, all ...life) {
 	for _, l := range all {
 		b.t.Run(l.name, func(t *testing.T) {
-			b := &bed{t, b.Cluster, b.look}
+			b := b.in(t)
 			if err := b.put("Gabon", "Bona nit"); err != nil {
 				t.Fatal(err)
 			}
@@ -89,16 +89,9 @@ func TestRevived(t *testing.T) {
 	e := b.env("revived")
 	b.aim(f, e)
 	never(t, f, e, "nobody was killed")
-	if err := f.Inject(t.Context(), e); err != nil {
-		t.Fatal(err)
-	}
-	until(t, f, e, lab.Active)
-	for range 2 {
-		if err := f.Heal(t.Context(), e); err != nil {
-			t.Fatal(err)
-		}
-	}
-	until(t, f, e, lab.Healed)
+	heal := b.begin(f, e)
+	heal()
+	heal()
 	b.ready(3)
 	b.lives(3,
 		life{"told", &fault.Crash{Member: on("m2")}, stays("m2")},
@@ -120,20 +113,13 @@ func TestRevivedWithoutData(t *testing.T) {
 	f := &fault.Wipe{Member: on("m1"), Revived: true}
 	e := b.env("revived")
 	b.aim(f, e)
-	if err := f.Inject(t.Context(), e); err != nil {
-		t.Fatal(err)
-	}
-	until(t, f, e, lab.Active)
+	heal := b.begin(f, e)
 	b.ready(1)
 	if got, err := b.get("color"); err != nil || got != "" {
 		t.Errorf("the new cluster has %q, %v, want it empty", got, err)
 	}
-	for range 2 {
-		if err := f.Heal(t.Context(), e); err != nil {
-			t.Fatal(err)
-		}
-	}
-	until(t, f, e, lab.Healed)
+	heal()
+	heal()
 	b.ready(1)
 	if got, err := b.get("color"); err != nil || got != "blue" {
 		t.Errorf("healed: %q, %v, want the old data", got, err)
@@ -159,20 +145,15 @@ func (b *bed) start(t *testing.T, name string) {
 // ends waits until a member's process has ended with a text in its log.
 func (b *bed) ends(t *testing.T, name, text string) {
 	t.Helper()
-	ctx, cancel := context.WithTimeout(t.Context(), 20*time.Second)
-	defer cancel()
 	m := b.member(name)
-	err := lab.Until(ctx, "the process to end", func(ctx context.Context) error {
+	testenv.Until(t, 20*time.Second, "the process to end", func(ctx context.Context) error {
 		st, err := m.Etcd.State(ctx)
 		if err == nil && st.Running {
 			err = errors.New("it runs")
 		}
 		return err
 	})
-	if err != nil {
-		t.Fatal(err)
-	}
-	log, err := m.Etcd.Log(ctx, 64<<10)
+	log, err := m.Etcd.Log(t.Context(), 64<<10)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -238,18 +219,13 @@ func TestFiles(t *testing.T) {
 func TestLinks(t *testing.T) {
 	t.Parallel()
 	b := newBed(t, spec(5, 0))
-	var old *lab.Node // the leader that is cut off
 	refuses := func(t *testing.T, b *bed, e *lab.Env) {
-		for _, s := range e.StatusesBefore {
-			if s.Role == "leader" {
-				old = b.member(s.Name)
-			}
-		}
+		old := b.leader(e) // It is cut off.
 		if err := b.put("Gabon", "x", old); err == nil {
 			t.Errorf("%s accepts a write in a minority", old.Name)
 		}
 		var errs []error
-		for _, m := range b.others(old) {
+		for _, m := range b.Only(func(m *lab.Node) bool { return m != old }).Nodes {
 			err := b.put("Gabon", "Bona nit", m)
 			if err == nil {
 				return
@@ -303,10 +279,7 @@ func TestNested(t *testing.T) {
 		e := b.env(fmt.Sprintf("inner %T", inner))
 		b.aim(inner, e)
 		never(t, inner, e, "only the outer fault is there")
-		if err := inner.Inject(t.Context(), e); err != nil {
-			t.Fatal(err)
-		}
-		until(t, inner, e, lab.Active)
+		b.begin(inner, e)
 		b.heal(t, inner, e, record(t, inner))
 	}
 	until(t, slow, e, lab.Active)
@@ -315,23 +288,11 @@ func TestNested(t *testing.T) {
 }
 
 func (b *bed) leader(e *lab.Env) *lab.Node {
-	for _, s := range e.StatusesBefore {
-		if s.Role == "leader" {
-			return b.member(s.Name)
-		}
+	s, found := lab.FindLeader(e.StatusesBefore)
+	if !found {
+		b.t.Fatal("there was no leader")
 	}
-	b.t.Fatal("there was no leader")
-	return nil
-}
-
-func (b *bed) others(not *lab.Node) []*lab.Node {
-	var out []*lab.Node
-	for _, m := range b.Nodes {
-		if m != not {
-			out = append(out, m)
-		}
-	}
-	return out
+	return b.member(s.Name)
 }
 
 func TestDisks(t *testing.T) {

@@ -43,6 +43,9 @@ func newBed(t *testing.T, spec lab.Spec) *bed {
 	return &bed{t: t, Cluster: l.Cluster, look: l.Observe}
 }
 
+// in is the same cluster for a subtest.
+func (b *bed) in(t *testing.T) *bed { return &bed{t, b.Cluster, b.look} }
+
 // spec is a cluster with quick elections and a small quota.
 func spec(members, spares int) lab.Spec {
 	var s lab.Spec
@@ -281,7 +284,7 @@ func needs(f lab.Fault, what string) bool {
 // files tells whether a fault works on files or starts commands.
 func files(f lab.Fault) bool {
 	switch reflect.TypeOf(f).Elem().Name() {
-	case "Wipe", "Destroy", "Corrupt", "TakePort":
+	case "Wipe", "Corrupt", "TakePort":
 		return true
 	}
 	return false

@@ -7,26 +7,17 @@ import (
 	"strings"
 	"testing"
 
-	"go.etcd.io/etcd/api/v3/mvccpb"
-
+	"github.com/etcdrill/etcdrill/fixtures/testenv"
 	"github.com/etcdrill/etcdrill/lab"
 )
-
-// nameOnly is a host of which nothing but the name is asked.
-type nameOnly struct {
-	lab.Host
-	name string
-}
-
-func (h nameOnly) Name() string { return h.name }
 
 // paper is a cluster on paper: m1 to mN, the last one a spare when told so.
 func paper(n int, spare bool) *lab.Env {
 	e := &lab.Env{Cluster: &lab.Cluster{}}
 	for i := range n {
-		h := nameOnly{name: fmt.Sprintf("m%d", i+1)}
-		e.Nodes = append(e.Nodes, &lab.Node{Name: h.name, Host: h})
-		e.StatusesBefore = append(e.StatusesBefore, lab.Status{Name: h.name, Absent: spare && i == n-1})
+		h := testenv.Host{HostName: fmt.Sprintf("m%d", i+1)}
+		e.Nodes = append(e.Nodes, &lab.Node{Name: h.Name(), Host: h})
+		e.StatusesBefore = append(e.StatusesBefore, lab.Status{Name: h.Name(), Absent: spare && i == n-1})
 	}
 	return e
 }
@@ -106,7 +97,7 @@ func TestDrawn(t *testing.T) {
 func TestCutWorker(t *testing.T) {
 	e := paper(2, false)
 	for _, name := range []string{"w1", "lb1"} {
-		e.Others = append(e.Others, &lab.Node{Name: name, Host: nameOnly{name: name}})
+		e.Others = append(e.Others, &lab.Node{Name: name, Host: testenv.Host{HostName: name}})
 	}
 	for member, want := range map[string]string{
 		"w1": "lb1→w1 m1→w1 m2→w1 w1→lb1 w1→m1 w1→m2",
@@ -146,13 +137,6 @@ func TestWalEntries(t *testing.T) {
 	}
 	if got := walEntries(slices.Repeat([]byte{0xFF}, 64)); len(got) != 0 {
 		t.Errorf("noise has entries: %+v", got)
-	}
-}
-
-func TestStored(t *testing.T) {
-	kv := &mvccpb.KeyValue{Key: []byte("k"), CreateRevision: 2, ModRevision: 300, Version: 1, Value: []byte("v")}
-	if got, want := encodeValue(kv), []byte{10, 1, 'k', 16, 2, 24, 0xAC, 2, 32, 1, 42, 1, 'v'}; !slices.Equal(got, want) {
-		t.Errorf("got %v, want %v", got, want)
 	}
 }
 

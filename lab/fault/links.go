@@ -358,9 +358,9 @@ func findDead(ctx context.Context, e *lab.Env) (map[string]bool, error) {
 		if err != nil {
 			return nil, err
 		}
-		st, err := p.State(ctx)
+		st, err := readState(ctx, p)
 		if err != nil {
-			return nil, fmt.Errorf("process of %s: %w", p, err)
+			return nil, err
 		}
 		out[m.Host.Name()] = !st.Running || st.Paused
 	}

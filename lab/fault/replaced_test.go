@@ -2,14 +2,13 @@ package fault_test
 
 import (
 	"context"
-	"errors"
+	"os"
 	"testing"
 	"time"
 
 	"github.com/etcdrill/etcdrill/fixtures/testenv"
 	"github.com/etcdrill/etcdrill/lab"
 	"github.com/etcdrill/etcdrill/lab/etcd"
-	"github.com/etcdrill/etcdrill/lab/etcd/settings"
 	"github.com/etcdrill/etcdrill/lab/fault"
 )
 
@@ -42,73 +41,32 @@ func (b *bed) heal(t *testing.T, f lab.Fault, e *lab.Env, book []byte) {
 	}
 }
 
-// dismiss removes a node's member from the cluster, through the others.
+// dismiss removes a node's member from the cluster.
 func (b *bed) dismiss(t *testing.T, name string) {
 	t.Helper()
-	b.insist(t, "remove "+name, func(ctx context.Context) error {
-		m := b.member(name)
-		l, err := etcd.Members(ctx, b.Cluster, false, b.others(m)...)
-		if err != nil {
-			return err
-		}
-		listed, ok := l.Of(m)
-		if !ok {
-			return nil
-		}
-		cli, err := etcd.Client(b.Cluster, b.others(m)...)
-		if err != nil {
-			return err
-		}
-		defer cli.Close()
-		_, err = cli.MemberRemove(ctx, listed.ID)
-		return err
+	testenv.Until(t, 30*time.Second, "remove "+name, func(ctx context.Context) error {
+		return etcd.RemoveMember(ctx, b.env("dismiss"), b.member(name), 0)
 	})
 }
 
 // engage adds a node's member anew and starts it on an empty directory.
 func (b *bed) engage(t *testing.T, name string) {
 	t.Helper()
-	m := b.member(name)
-	b.insist(t, "add "+name, func(ctx context.Context) error {
-		cli, err := etcd.Client(b.Cluster, b.others(m)...)
-		if err != nil {
-			return err
-		}
-		defer cli.Close()
-		r, err := cli.MemberAdd(ctx, []string{m.Etcd.PeerURL})
-		if err != nil {
-			return err
-		}
-		l, err := etcd.Members(ctx, b.Cluster, false, b.others(m)...)
-		if err != nil {
-			return err
-		}
-		if _, err := m.Host.Run(ctx, lab.Cmd{Argv: []string{"rm", "-rf", "--", m.Etcd.DataDir}}); err != nil {
-			return err
-		}
-		t.Logf("%s is member %x now", name, r.Member.ID)
-		return settings.Reconfigure(ctx, m, func(s *settings.Settings) {
-			s.Set("initial-cluster", settings.Join{Cluster: l.Initial()}.String())
-			s.Set("initial-cluster-state", settings.StateExisting)
-		})
+	m, e := b.member(name), b.env("engage")
+	testenv.Until(t, 30*time.Second, "add "+name, func(ctx context.Context) error {
+		return etcd.AddMember(ctx, e, m, m.Etcd.PeerURL, false)
 	})
-	b.start(t, name)
-}
-
-// insist repeats what etcd refuses while members have not been connected long
-// enough.
-func (b *bed) insist(t *testing.T, what string, do func(ctx context.Context) error) {
-	t.Helper()
-	testenv.Until(t, 20*time.Second, what, do)
+	testenv.Must(t, os.RemoveAll(m.Etcd.DataDir))
+	testenv.Must(t, etcd.JoinMember(testenv.Within(t, 30*time.Second), e, m))
 }
 
 // same fails unless all members serve and hold the same data.
 func (b *bed) same(t *testing.T, nodes ...*lab.Node) {
 	t.Helper()
-	b.insist(t, "equal hashes", func(ctx context.Context) error {
+	testenv.Until(t, 20*time.Second, "equal hashes", func(ctx context.Context) error {
 		hashes, err := etcd.Hashes(ctx, b.Cluster, nodes...)
-		if err == nil && !etcd.Equal(hashes) {
-			err = errors.New(etcd.Describe(hashes))
+		if err == nil {
+			err = etcd.VerifyEqual(hashes)
 		}
 		return err
 	})
@@ -120,7 +78,7 @@ func TestReplaced(t *testing.T) {
 	t.Parallel()
 	all := newBed(t, spec(3, 0))
 	sub := func(name string, test func(t *testing.T, b *bed)) {
-		t.Run(name, func(t *testing.T) { test(t, &bed{t, all.Cluster, all.look}) })
+		t.Run(name, func(t *testing.T) { test(t, all.in(t)) })
 	}
 	sub("wipe", func(t *testing.T, b *bed) {
 		f := &fault.Wipe{Member: on("m2")}

@@ -13,7 +13,7 @@ import (
 	"github.com/etcdrill/etcdrill/lab/fault"
 )
 
-// begin injects a fault, and returns what heals it.
+// begin injects a fault, and returns what heals it in the same process. That may be called again.
 func (b *bed) begin(f lab.Fault, e *lab.Env) (heal func()) {
 	b.t.Helper()
 	if err := f.Inject(b.t.Context(), e); err != nil {

@@ -44,9 +44,7 @@ func TestSnapshot(t *testing.T) {
 			}
 		}
 		t.Run("stored "+what, func(t *testing.T) {
-			in := *b
-			in.t = t
-			in.cycle(&fault.Snapshot{Snapshot: "ours", What: what}, 1, refuse(backup.Verify{Snapshot: "ours"}))
+			b.in(t).cycle(&fault.Snapshot{Snapshot: "ours", What: what}, 1, refuse(backup.Verify{Snapshot: "ours"}))
 			for f, want := range map[string][]byte{file: good, beside: tells} {
 				if got, err := os.ReadFile(f); err != nil || !bytes.Equal(got, want) {
 					t.Errorf("%s is not as it was: %v", f, err)
@@ -58,9 +56,8 @@ func TestSnapshot(t *testing.T) {
 		})
 		if what == "foreign" || what == "flip" || what == "partial" {
 			t.Run("on a host, "+what, func(t *testing.T) {
-				in := *b
-				in.t = t
-				in.cycle(&fault.Snapshot{Snapshot: "saved/one.db", Member: on("m1"), What: what}, 1, refuse(backup.Verify{Snapshot: "saved/one.db", Member: "m1"}))
+				f := &fault.Snapshot{Snapshot: "saved/one.db", Member: on("m1"), What: what}
+				b.in(t).cycle(f, 1, refuse(backup.Verify{Snapshot: "saved/one.db", Member: "m1"}))
 				if got, err := lab.ReadFile(t.Context(), host, "saved/one.db"); err != nil || !bytes.Equal(got, good) {
 					t.Errorf("it is not as it was: %v", err)
 				}
