@@ -1,6 +1,7 @@
 package kube
 
 import (
+	"crypto/tls"
 	"crypto/x509"
 	"encoding/json"
 	"errors"
@@ -10,8 +11,8 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/etcdrill/etcdrill/fixtures/testenv"
 	"github.com/etcdrill/etcdrill/lab"
-	"github.com/etcdrill/etcdrill/lab/kube/internal/kubetest"
 )
 
 // The answers are those that Kubernetes 1.37 gave.
@@ -39,7 +40,8 @@ func TestClient(t *testing.T) {
 	defer s.Close()
 	trust := x509.NewCertPool()
 	trust.AddCert(s.Certificate())
-	m := kubetest.NewNode(s.URL, trust)
+	m := &lab.Node{Name: "m1", Host: testenv.Host{}}
+	m.Others = []*lab.Process{{Node: m, Name: lab.ProgramAPIServer, URLs: []string{s.URL}, TLS: &tls.Config{RootCAs: trust}}}
 	c, p := &lab.Cluster{Nodes: []*lab.Node{m}}, m.Others[0]
 
 	if got := Look(t.Context(), c); len(got) != 1 || got[0].Ready || strings.Join(got[0].Failing, ",") != "etcd" || got[0].Error != "" {

@@ -13,8 +13,6 @@ import (
 	"slices"
 	"strings"
 
-	"google.golang.org/protobuf/encoding/protowire"
-
 	"github.com/etcdrill/etcdrill/lab"
 )
 
@@ -50,16 +48,9 @@ func ParseNodeAddresses(data []byte) []string {
 		}
 		return n.List()
 	}
-	fields := [][]byte{stored}
-	for _, number := range []protowire.Number{2, 3, 5, 2} { // the object, its status, its addresses, their values
-		var inner [][]byte
-		for _, f := range fields {
-			inner = append(inner, findFields(f, number)...)
-		}
-		fields = inner
-	}
-	for _, f := range fields {
-		n.Status.Addresses = append(n.Status.Addresses, struct{ Address string }{string(f)})
+	status := descend(stored, 2, 3) // of the object in the envelope
+	for _, entry := range findFields(status, 5) {
+		n.Status.Addresses = append(n.Status.Addresses, struct{ Address string }{string(descend(entry, 2))})
 	}
 	return n.List()
 }
@@ -195,9 +186,7 @@ func ListNodes(ctx context.Context, c *lab.Cluster, server *lab.Process) (map[st
 	var list struct {
 		Items []struct {
 			Metadata struct{ Name string }
-			Status   struct {
-				Conditions []struct{ Type, Status string }
-			}
+			Status   struct{ Conditions []Condition }
 		}
 	}
 	if err := json.Unmarshal([]byte(answer), &list); err != nil {
@@ -205,13 +194,7 @@ func ListNodes(ctx context.Context, c *lab.Cluster, server *lab.Process) (map[st
 	}
 	out := map[string]bool{}
 	for _, n := range list.Items {
-		name := nameInLab(c, n.Metadata.Name)
-		out[name] = false
-		for _, c := range n.Status.Conditions {
-			if c.Type == "Ready" {
-				out[name] = c.Status == "True"
-			}
-		}
+		out[nameInLab(c, n.Metadata.Name)] = IsReady(n.Status.Conditions)
 	}
 	return out, nil
 }

@@ -3,15 +3,11 @@ package kube
 import (
 	"slices"
 	"testing"
-
-	"google.golang.org/protobuf/encoding/protowire"
 )
 
 // A restore only removes a node whose kubelet it has asked, so it needs the address in each form that is stored.
 func TestParseNodeAddresses(t *testing.T) {
-	field := func(number protowire.Number, parts ...[]byte) []byte {
-		return protowire.AppendBytes(protowire.AppendTag(nil, number, protowire.BytesType), slices.Concat(parts...))
-	}
+	field := buildMessage
 	at := func(kind, value string) []byte { return field(5, field(1, []byte(kind)), field(2, []byte(value))) }
 	for form, x := range map[string]struct {
 		data []byte

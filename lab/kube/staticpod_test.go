@@ -3,8 +3,8 @@ package kube
 import (
 	"testing"
 
+	"github.com/etcdrill/etcdrill/fixtures/ruletest"
 	"github.com/etcdrill/etcdrill/lab"
-	"github.com/etcdrill/etcdrill/lab/kube/internal/kubetest"
 )
 
 // All but the annotation stays, in its order.
@@ -24,9 +24,8 @@ func TestAnnotateManifest(t *testing.T) {
 }
 
 func TestReadPodLog(t *testing.T) {
-	h := kubetest.Scripted{Answer: func([]string) (string, error) {
-		return "2026-12-17T19:38:55.5Z stderr F E1217 19:38:55 \"it failed\"\n2026-12-17T19:38:55.6Z stdout P half \n19:38 of a line\n", nil
-	}}
+	const log = "2026-12-17T19:38:55.5Z stderr F E1217 19:38:55 \"it failed\"\n2026-12-17T19:38:55.6Z stdout P half \n19:38 of a line\n"
+	h := &ruletest.Host{Prints: map[string]string{"/var/log/pods": log}}
 	got, err := ReadPodLog(t.Context(), h, lab.ProgramAPIServer, 100)
 	if want := "E1217 19:38:55 \"it failed\"\nhalf \n19:38 of a line\n"; err != nil || string(got) != want {
 		t.Errorf("got %q, %v, want %q", got, err, want)

@@ -1,6 +1,7 @@
 package kube
 
 import (
+	"slices"
 	"testing"
 
 	"google.golang.org/protobuf/encoding/protowire"
@@ -8,11 +9,7 @@ import (
 
 // buildMessage is a field of the protocol, with a text or a message in it.
 func buildMessage(number protowire.Number, content ...[]byte) []byte {
-	var all []byte
-	for _, c := range content {
-		all = append(all, c...)
-	}
-	return protowire.AppendBytes(protowire.AppendTag(nil, number, protowire.BytesType), all)
+	return encodeField(number, slices.Concat(content...))
 }
 
 func TestParseStored(t *testing.T) {

@@ -11,8 +11,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/etcdrill/etcdrill/fixtures/testenv"
 	"github.com/etcdrill/etcdrill/lab"
-	"github.com/etcdrill/etcdrill/lab/kube/internal/kubetest"
 )
 
 // answers is a server that gives one answer for each path: a status and a body.
@@ -46,7 +46,7 @@ func TestWatch(t *testing.T) {
 	a := &answers{of: map[string]string{"/readyz": "200 ok", "/healthz": "200 ok"}}
 	s := httptest.NewServer(a)
 	defer s.Close()
-	m := &lab.Node{Name: "m1", Host: kubetest.Host{}}
+	m := &lab.Node{Name: "m1", Host: testenv.Host{}}
 	m.Others = []*lab.Process{
 		{Node: m, Name: lab.ProgramAPIServer, URLs: []string{s.URL}},
 		{Node: m, Name: lab.ProgramKubelet, URLs: []string{s.URL}, Alive: "/healthz"},
@@ -102,7 +102,7 @@ func TestWatchLease(t *testing.T) {
 	defer s.Close()
 	c := &lab.Cluster{}
 	for i, name := range []string{"m1", "m2"} {
-		m := &lab.Node{Name: name, Host: kubetest.Host{}}
+		m := &lab.Node{Name: name, Host: testenv.Host{}}
 		leading := httptest.NewServer(&answers{of: map[string]string{"/metrics": fmt.Sprintf("200 other 1\nleader_election_master_status{name=%q} %d\n", lab.ProgramScheduler, i)}})
 		defer leading.Close()
 		m.Others = []*lab.Process{{Node: m, Name: lab.ProgramAPIServer, URLs: []string{s.URL}}, {Node: m, Name: lab.ProgramScheduler, URLs: []string{leading.URL}}}

@@ -8,10 +8,10 @@ import (
 	"testing"
 	"time"
 
+	"github.com/etcdrill/etcdrill/fixtures/ruletest"
 	"github.com/etcdrill/etcdrill/lab"
 	"github.com/etcdrill/etcdrill/lab/etcd/settings"
 	"github.com/etcdrill/etcdrill/lab/kube"
-	"github.com/etcdrill/etcdrill/lab/kube/internal/kubetest"
 )
 
 func TestChangeArgs(t *testing.T) {
@@ -58,7 +58,7 @@ spec:
 func TestCountPods(t *testing.T) {
 	c := &lab.Cluster{}
 	for name, text := range map[string]string{"w1": "a 10 RUNNING\nb 11 RUNNING\n", "w2": ""} {
-		m := &lab.Node{Name: name, Host: kubetest.Scripted{Answer: func([]string) (string, error) { return text, nil }}}
+		m := &lab.Node{Name: name, Host: &ruletest.Host{Prints: map[string]string{"ctr": text}}}
 		m.Others = []*lab.Process{{Node: m, Name: lab.ProgramRuntime}}
 		c.Others = append(c.Others, m)
 	}
@@ -68,7 +68,7 @@ func TestCountPods(t *testing.T) {
 	if got, err := kube.CountPods(t.Context(), c, []string{"w2"}, "app=web"); err != nil || len(got) != 1 {
 		t.Errorf("got %v, %v, want w2 alone", got, err)
 	}
-	c.Others[0].Host = kubetest.Scripted{Answer: func([]string) (string, error) { return "", errors.New("no answer") }}
+	c.Others[0].Host = &ruletest.Host{Broken: errors.New("no answer")}
 	if got, err := kube.CountPods(t.Context(), c, nil, "app=web"); err == nil {
 		t.Errorf("a host without an answer has %v", got)
 	}
@@ -147,7 +147,7 @@ func TestChangePatchedManifest(t *testing.T) {
 		if text != "" {
 			files[kube.ManifestPath(lab.ProgramEtcd)] = text
 		}
-		m := &lab.Node{Name: "m1", Host: kubetest.NewFiled("", files), Etcd: lab.Etcd{Runner: podRunner{}, Started: started.All}}
+		m := &lab.Node{Name: "m1", Host: &ruletest.Host{Files: files}, Etcd: lab.Etcd{Runner: podRunner{}, Started: started.All}}
 		if err := VerifyChangeable(t.Context(), m); (err == nil) != ok {
 			t.Errorf("%q: %v", text, err)
 		}

@@ -8,8 +8,9 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/etcdrill/etcdrill/fixtures/testenv"
+	"github.com/etcdrill/etcdrill/lab"
 	"github.com/etcdrill/etcdrill/lab/kube"
-	"github.com/etcdrill/etcdrill/lab/kube/internal/kubetest"
 )
 
 // All pages of a long list are read, also if one has some MiB.
@@ -31,7 +32,8 @@ func TestReadSecrets(t *testing.T) {
 		_ = json.NewEncoder(w).Encode(kube.Object{"metadata": meta, "items": items})
 	}))
 	defer s.Close()
-	if n, err := ReadSecrets(t.Context(), kubetest.NewNode(s.URL, nil).Others[0]); n != all || err != nil {
+	server := &lab.Process{Node: &lab.Node{Host: testenv.Host{}}, URLs: []string{s.URL}}
+	if n, err := ReadSecrets(t.Context(), server); n != all || err != nil {
 		t.Errorf("%d Secrets, %v, want %d", n, err, all)
 	}
 }

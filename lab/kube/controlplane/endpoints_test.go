@@ -10,9 +10,9 @@ import (
 
 	"github.com/goccy/go-yaml"
 
+	"github.com/etcdrill/etcdrill/fixtures/ruletest"
 	"github.com/etcdrill/etcdrill/lab"
 	"github.com/etcdrill/etcdrill/lab/kube"
-	"github.com/etcdrill/etcdrill/lab/kube/internal/kubetest"
 )
 
 func TestReadEndpoints(t *testing.T) {
@@ -21,7 +21,7 @@ func TestReadEndpoints(t *testing.T) {
 		"spec:\n  containers:\n  - command:\n    - \"--etcd-servers=http://a:1,http://b:1\"\n": {"http://a:1", "http://b:1"},
 		"--etcd-cafile=x\n": nil,
 	} {
-		p := &lab.Process{Node: &lab.Node{Name: "m1", Host: kubetest.NewFiled("", map[string]string{"/args": text})}, Name: lab.ProgramAPIServer, Config: "/args"}
+		p := &lab.Process{Node: &lab.Node{Name: "m1", Host: newArgsHost(text)}, Name: lab.ProgramAPIServer, Config: "/args"}
 		got, err := ReadEndpoints(t.Context(), p)
 		if !slices.Equal(got, want) || (err == nil) != (want != nil) {
 			t.Errorf("%q: %q, %v, want %q", text, got, err, want)
@@ -92,17 +92,13 @@ func TestChangeAddedEndpoints(t *testing.T) {
 
 // An API server keeps its URLs of etcd, however they are written, as long as they lead to members.
 func TestChooseEndpoints(t *testing.T) {
-	resolve := kubetest.Scripted{Answer: func(argv []string) (string, error) {
-		if argv[len(argv)-1] == "etcd-2.example" {
-			return "10.0.0.2 STREAM etcd-2.example\n10.0.0.2 DGRAM\n", nil
-		}
-		return "", errors.New("unknown")
-	}}
+	resolve := &ruletest.Host{Prints: map[string]string{"etcd-2.example": "10.0.0.2 STREAM etcd-2.example\n10.0.0.2 DGRAM\n"}}
 	c := &lab.Cluster{}
 	for _, address := range []string{"10.0.0.1", "10.0.0.2", "fd00::3", "10.0.0.4"} {
 		own := net.JoinHostPort(address, "2379")
-		m := &lab.Node{Name: "m" + address[len(address)-1:], Host: addressed{resolve, address}, Etcd: lab.Etcd{Service: kubetest.NoService{}, ClientURL: "https://" + own,
-			Started: map[string]string{"listen-client-urls": "https://[::1]:2379,https://" + own}}}
+		m := &lab.Node{Name: "m" + address[len(address)-1:], Host: addressed{resolve, address}}
+		m.Etcd = lab.Etcd{Service: idleService{}, ClientURL: "https://" + own,
+			Started: map[string]string{"listen-client-urls": "https://[::1]:2379,https://" + own}}
 		c.Nodes = append(c.Nodes, m)
 	}
 	server := &lab.Process{Node: c.Nodes[0]}
@@ -138,8 +134,8 @@ func TestFindListing(t *testing.T) {
 		"https://10.0.0.1:2379,https://10.0.0.2:2379": "10.0.0.1",
 		"https://127.0.0.1:2379":                      "10.0.0.2",
 	} {
-		m := &lab.Node{Name: "m" + address[len(address)-1:], Host: filedAt{kubetest.NewFiled("", map[string]string{"/args": "--etcd-servers=" + uses + "\n"}), address},
-			Etcd: lab.Etcd{Service: kubetest.NoService{}, ClientURL: "https://" + address + ":2379"}}
+		m := &lab.Node{Name: "m" + address[len(address)-1:], Host: addressed{newArgsHost("--etcd-servers=" + uses + "\n"), address},
+			Etcd: lab.Etcd{Service: idleService{}, ClientURL: "https://" + address + ":2379"}}
 		m.Others = []*lab.Process{{Node: m, Name: lab.ProgramAPIServer, Config: "/args"}}
 		c.Nodes = append(c.Nodes, m)
 	}
@@ -147,23 +143,24 @@ func TestFindListing(t *testing.T) {
 	if got := FindListing(t.Context(), c, c.Nodes); len(got) != 1 || got[0].Node.Name != "m1" {
 		t.Errorf("got %v, want that of m1", got)
 	}
-	c.Nodes = append(c.Nodes, &lab.Node{Name: "m3", Host: filedAt{address: "10.0.0.3"}, Etcd: lab.Etcd{ClientURL: "https://10.0.0.3:2379"}})
+	m3 := &lab.Node{Name: "m3", Host: addressed{address: "10.0.0.3"}, Etcd: lab.Etcd{ClientURL: "https://10.0.0.3:2379"}}
+	c.Nodes = append(c.Nodes, m3)
 	if got := FindListing(t.Context(), c, c.Nodes); len(got) > 0 {
 		t.Errorf("got %v, but none names m3", got)
 	}
 }
 
-// filedAt is a host with files and an address.
-type filedAt struct {
-	kubetest.Filed
-	address string
+// newArgsHost is a host on which an API server has its arguments in /args.
+func newArgsHost(args string) *ruletest.Host {
+	return &ruletest.Host{Files: map[string]string{"/args": args}}
 }
 
-func (h filedAt) Addr() string { return h.address }
+// idleService is an etcd that is not asked for anything.
+type idleService struct{ lab.Service }
 
 // addressed is a host with an address.
 type addressed struct {
-	kubetest.Scripted
+	*ruletest.Host
 	address string
 }
 
@@ -171,9 +168,9 @@ func (h addressed) Addr() string { return h.address }
 
 // A healthy API server is not touched after an operation that moved no member.
 func TestNameMembersLeavesOthersAlone(t *testing.T) {
-	m := &lab.Node{Name: "m1", Etcd: lab.Etcd{Service: kubetest.NoService{}, ClientURL: "https://10.0.0.1:2379", Started: map[string]string{"listen-client-urls": "https://10.0.0.1:2379,https://[::1]:2379"}}}
-	h := kubetest.NewFiled("", map[string]string{"/args": "--etcd-servers=https://[::1]:2379\n"})
-	m.Host = h
+	m := &lab.Node{Name: "m1", Etcd: lab.Etcd{Service: idleService{}, ClientURL: "https://10.0.0.1:2379",
+		Started: map[string]string{"listen-client-urls": "https://10.0.0.1:2379,https://[::1]:2379"}}}
+	m.Host = newArgsHost("--etcd-servers=https://[::1]:2379\n")
 	m.Others = []*lab.Process{{Node: m, Name: lab.ProgramAPIServer, Config: "/args"}} // without a service, a restart would panic
 	e := &lab.Env{Cluster: &lab.Cluster{Nodes: []*lab.Node{m}, Spec: lab.Spec{Adopt: &lab.Adopt{}, Kube: lab.Kubernetes{ControlPlanes: 1, Kubeadm: true}}}}
 	if err := NameMembers(t.Context(), e, e.Nodes); err != nil {

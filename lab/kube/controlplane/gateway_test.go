@@ -6,14 +6,13 @@ import (
 	"io/fs"
 	"testing"
 
+	"github.com/etcdrill/etcdrill/fixtures/ruletest"
 	"github.com/etcdrill/etcdrill/lab"
-	"github.com/etcdrill/etcdrill/lab/kube/internal/kubetest"
 )
 
 // written is a host that keeps files, in memory.
-type written struct{ kubetest.Filed }
+type written struct{ *ruletest.Host }
 
-func (written) Dir() string { return "/lab" }
 func (h written) Put(_ context.Context, file string, _ fs.FileMode, from io.Reader) error {
 	data, err := io.ReadAll(from)
 	h.Files[file] = string(data)
@@ -40,8 +39,8 @@ func TestOpenGateway(t *testing.T) {
 		"https://10.0.0.1:2379":                        "",
 		"https://127.0.0.1:4001":                       "",
 	} {
-		h, ran := written{kubetest.NewFiled("", map[string]string{"/args": "--etcd-servers=" + uses + "\n"})}, false
-		m := &lab.Node{Name: "m1", Host: h, Etcd: lab.Etcd{Service: kubetest.NoService{}, ClientURL: "https://10.0.0.1:2379",
+		h, ran := written{newArgsHost("--etcd-servers=" + uses + "\n")}, false
+		m := &lab.Node{Name: "m1", Host: h, Etcd: lab.Etcd{Service: idleService{}, ClientURL: "https://10.0.0.1:2379",
 			Started: map[string]string{"listen-client-urls": "https://127.0.0.1:2379,https://10.0.0.1:2379,https://[::1]:2379"}}}
 		m.Others = []*lab.Process{{Node: m, Name: lab.ProgramAPIServer, Config: "/args"}}
 		m.Gateway = &lab.Process{Service: started{yes: &ran}, Node: m, Name: lab.ProgramGateway, Config: "/lab/gateway.args"}

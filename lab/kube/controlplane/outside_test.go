@@ -7,8 +7,8 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/etcdrill/etcdrill/fixtures/testenv"
 	"github.com/etcdrill/etcdrill/lab"
-	"github.com/etcdrill/etcdrill/lab/kube/internal/kubetest"
 )
 
 // Control planes that joined after the inventory was written are found by what Kubernetes knows.
@@ -16,8 +16,8 @@ func TestFindOutside(t *testing.T) {
 	node := func(name, address, role string) string {
 		return fmt.Sprintf(`{"metadata": {"name": %q, "labels": {"node-role.kubernetes.io/%s": ""}}, "status": {"addresses": [{"address": "10.0.0.1"}, {"address": %q}]}}`, name, role, address)
 	}
-	m := kubetest.NewNode("https://192.0.2.1:6443", nil)
-	m.KubeName = "cp1"
+	m := &lab.Node{Name: "m1", KubeName: "cp1", Host: testenv.Host{Address: "192.0.2.1"}}
+	m.Others = []*lab.Process{{Node: m, Name: lab.ProgramAPIServer, URLs: []string{"https://192.0.2.1:6443"}}}
 	c := &lab.Cluster{Nodes: []*lab.Node{m}}
 	for _, x := range []struct{ nodes, leased, want string }{
 		{node("cp1", "192.0.2.1", "control-plane") + "," + node("w1", "192.0.2.9", "worker"), "192.0.2.1", ""},

@@ -45,6 +45,9 @@ func (r rooted) Run(ctx context.Context, c lab.Cmd) (lab.Output, error) {
 // A backup has the keys of a cluster wherever they lie, also if the API server is stopped.
 func TestReadSettingsOfOtherCertificates(t *testing.T) {
 	write := func(root, file, text string) {
+		if err := os.MkdirAll(filepath.Dir(root+file), 0o700); err != nil {
+			t.Fatal(err)
+		}
 		if err := lab.ReplaceFile(root+file, 0o600, strings.NewReader(text), true); err != nil {
 			t.Fatal(err)
 		}
@@ -56,13 +59,7 @@ func TestReadSettingsOfOtherCertificates(t *testing.T) {
 			files = append(files, "/srv/oidc/ca.pem")
 		}
 		for _, file := range append(files, "/srv/oidc/other.crt") {
-			if err := os.MkdirAll(filepath.Dir(root+file), 0o700); err != nil {
-				t.Fatal(err)
-			}
 			write(root, file, file)
-		}
-		if err := os.MkdirAll(filepath.Dir(root+kube.ManifestPath("x")), 0o700); err != nil {
-			t.Fatal(err)
 		}
 		manifest := func(program string, flags ...string) {
 			write(root, kube.ManifestPath(program), fmt.Sprintf("spec: {containers: [{command: [%s, %s]}]}\n", program, strings.Join(flags, ", ")))

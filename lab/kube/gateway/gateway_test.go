@@ -32,16 +32,8 @@ type fake struct {
 	refusals   atomic.Int64 // how often it has said so
 }
 
-func listen(t *testing.T, address string) net.Listener {
-	t.Helper()
-	l, err := net.Listen("tcp", address)
-	testenv.Must(t, err)
-	t.Cleanup(func() { l.Close() })
-	return l
-}
-
 func newFake(t *testing.T, name string) *fake {
-	f := &fake{name: name, l: listen(t, "127.0.0.1:0")}
+	f := &fake{name: name, l: testenv.Listen(t)}
 	go f.serve()
 	return f
 }
@@ -146,9 +138,7 @@ func TestPortChangesHands(t *testing.T) {
 func startWithTwo(t *testing.T) (address string, members map[string]*fake) {
 	t.Helper()
 	members = map[string]*fake{"a": newFake(t, "a"), "b": newFake(t, "b")}
-	free := listen(t, "127.0.0.1:0")
-	address = free.Addr().String()
-	testenv.Must(t, free.Close())
+	address = testenv.FreeAddresses(t, 1)[0]
 	file := filepath.Join(t.TempDir(), "gateway.json")
 	configure(t, file, Config{Listen: []string{address}, To: []string{members["a"].l.Addr().String(), members["b"].l.Addr().String()}})
 	go func() { _ = Run(t.Context(), file) }()

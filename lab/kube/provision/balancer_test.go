@@ -18,7 +18,6 @@ import (
 	"github.com/etcdrill/etcdrill/fixtures/testenv"
 	"github.com/etcdrill/etcdrill/lab"
 	"github.com/etcdrill/etcdrill/lab/kube"
-	"github.com/etcdrill/etcdrill/lab/kube/internal/kubetest"
 )
 
 // place is a host that answers commands from a table, by their first word.
@@ -60,7 +59,7 @@ func newCluster(balancer, virtualIP string) *lab.Cluster {
 		at := kube.Place{Inner: addr, Public: addr, Port: 6443, Args: func(program string) string { return h.Dir() + "/" + program + ".args" }}
 		kube.AddProcesses(c.Spec, m, planned.Programs, at, func(string) lab.Service { return nil })
 		if planned.HasEtcd() {
-			m.Etcd.Service = kubetest.NoService{}
+			m.Etcd.Service = idleService{}
 			c.Nodes = append(c.Nodes, m)
 		} else {
 			c.Others = append(c.Others, m)

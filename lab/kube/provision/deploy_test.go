@@ -8,14 +8,25 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/etcdrill/etcdrill/fixtures/testenv"
 	"github.com/etcdrill/etcdrill/lab"
 	"github.com/etcdrill/etcdrill/lab/kube"
-	"github.com/etcdrill/etcdrill/lab/kube/internal/kubetest"
 	"github.com/etcdrill/etcdrill/lab/pki"
 )
 
+// idleService is an etcd that is not asked for anything.
+type idleService struct{ lab.Service }
+
+// newNode is a member with an API server at a URL.
+func newNode(url string) *lab.Node {
+	m := &lab.Node{Name: "m1", Host: testenv.Host{Address: "192.0.2.1", Home: "/lab/hosts/m1"}}
+	m.Etcd = lab.Etcd{Service: idleService{}, LocalURL: "https://127.0.0.1:2379"}
+	m.Others = []*lab.Process{{Node: m, Name: lab.ProgramAPIServer, URLs: []string{url}}}
+	return m
+}
+
 func TestFlags(t *testing.T) {
-	m := kubetest.NewNode("https://127.0.0.1:6443", nil)
+	m := newNode("https://127.0.0.1:6443")
 	c := &lab.Cluster{TLS: &tls.Config{}, Spec: lab.Spec{Kube: lab.Kubernetes{APIFlags: map[string]string{"service-cluster-ip-range": "10.0.0.0/24", "v": "4"}}}}
 	f, err := newFlags(c, m.Others[0])
 	if err != nil {
@@ -38,7 +49,7 @@ func TestFlags(t *testing.T) {
 // A controller manager signs for service accounts, a scheduler does not. Both have a
 // user of their own, which Kubernetes gives its rights by name.
 func TestControllerFlags(t *testing.T) {
-	m := kubetest.NewNode("https://127.0.0.1:6443", nil)
+	m := newNode("https://127.0.0.1:6443")
 	m.Others = nil
 	place := kube.Place{Inner: "127.0.0.1", Public: "127.0.0.1", Port: 6443, Args: func(program string) string { return "/lab/" + program + ".args" }}
 	kube.AddProcesses(lab.Spec{}, m, []string{lab.ProgramEtcd, lab.ProgramAPIServer, lab.ProgramControllers, lab.ProgramScheduler}, place, func(string) lab.Service { return nil })

@@ -8,7 +8,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/etcdrill/etcdrill/lab/kube/internal/kubetest"
+	"github.com/etcdrill/etcdrill/fixtures/ruletest"
 )
 
 func TestParseConfig(t *testing.T) {
@@ -26,7 +26,7 @@ func TestParseConfig(t *testing.T) {
 			t.Errorf("%q: %v, want %q", bad, err, want)
 		}
 	}
-	if err := CopyAdmin(t.Context(), kubetest.NewFiled("", nil), t.TempDir(), false); !errors.Is(err, fs.ErrNotExist) {
+	if err := CopyAdmin(t.Context(), &ruletest.Host{}, t.TempDir(), false); !errors.Is(err, fs.ErrNotExist) {
 		t.Errorf("a node without the file: %v", err)
 	}
 }

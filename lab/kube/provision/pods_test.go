@@ -9,9 +9,9 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/etcdrill/etcdrill/fixtures/ruletest"
 	"github.com/etcdrill/etcdrill/lab"
 	"github.com/etcdrill/etcdrill/lab/kube"
-	"github.com/etcdrill/etcdrill/lab/kube/internal/kubetest"
 )
 
 func TestInspect(t *testing.T) {
@@ -27,13 +27,11 @@ func TestInspect(t *testing.T) {
 		{"/var/lib/kubelet is in use\n", 42, found{}, "m1 has another Kubernetes installation: /var/lib/kubelet is in use"},
 		{"", 0, found{}, "expected three lines"},
 	} {
-		m := &lab.Node{Name: "m1", Host: kubetest.Scripted{Answer: func([]string) (string, error) {
-			if c.code != 0 {
-				return c.text, &lab.ExitError{Host: "m1", Code: c.code}
-			}
-			return c.text, nil
-		}}}
-		got, err := inspect(t.Context(), m, "/lab/bin")
+		h := &ruletest.Host{Prints: map[string]string{"kubeadm": c.text}}
+		if c.code != 0 {
+			h.Broken = &lab.ExitError{Code: c.code, Output: lab.Output{Stderr: []byte(c.text)}}
+		}
+		got, err := inspect(t.Context(), &lab.Node{Name: "m1", Host: h}, "/lab/bin")
 		if got != c.want || c.says == "" && err != nil || c.says != "" && (err == nil || !strings.Contains(err.Error(), c.says)) {
 			t.Errorf("%q: %+v, %v, want %+v, %q", c.text, got, err, c.want, c.says)
 		}
@@ -99,11 +97,11 @@ func TestKubeadmConfig(t *testing.T) {
 		spec := lab.Spec{Members: 3, Kube: k}
 		c := &lab.Cluster{Spec: spec}
 		for _, n := range spec.PlanNodes() {
-			m := &lab.Node{Name: n.Name, Host: kubetest.Host{}}
+			m := &lab.Node{Name: n.Name, Host: &ruletest.Host{}}
 			place := kube.Place{Inner: "127.0.0.1", Public: "192.0.2.1", Port: apiPort, Args: func(program string) string { return "/lab/" + program }}
 			kube.AddProcesses(spec, m, n.Programs, place, func(string) lab.Service { return nil })
 			if n.HasEtcd() {
-				m.Etcd = lab.Etcd{Service: kubetest.NoService{}, LocalURL: "https://192.0.2.1:2382", ClientURL: "https://" + n.Name + ":2379"}
+				m.Etcd = lab.Etcd{Service: idleService{}, LocalURL: "https://192.0.2.1:2382", ClientURL: "https://" + n.Name + ":2379"}
 				c.Nodes = append(c.Nodes, m)
 			} else {
 				c.Others = append(c.Others, m)

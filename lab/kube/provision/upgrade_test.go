@@ -10,7 +10,6 @@ import (
 	"testing"
 
 	"github.com/etcdrill/etcdrill/lab"
-	"github.com/etcdrill/etcdrill/lab/kube/internal/kubetest"
 )
 
 func TestCheckUpgrade(t *testing.T) {
@@ -61,7 +60,7 @@ func TestMirrorPodsOfRelease(t *testing.T) {
 			}
 			fmt.Fprintf(w, `{"spec": {"containers": [{"image": "example.test/program:%s"}]}}`, release)
 		}))
-		m := kubetest.NewNode(s.URL, nil)
+		m := newNode(s.URL)
 		if err := checkMirrorPods(t.Context(), m.Others[0], m, "v1.37.0"); (err == nil) != done {
 			t.Errorf("controller manager %s: %v", controllers, err)
 		}
