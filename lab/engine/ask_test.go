@@ -3,7 +3,6 @@ package engine_test
 import (
 	"context"
 	"errors"
-	"path/filepath"
 	"slices"
 	"testing"
 
@@ -38,18 +37,11 @@ func TestAsk(t *testing.T) {
 					return "", ctx.Err()
 				}
 			}
-			out := t.TempDir()
-			r, err := engine.Run(ctx, w.drill(steps), w, engine.Options{Parts: w.parts(), Out: out, ID: "r", Ask: c.ask})
-			if err != nil {
-				t.Fatal(err)
-			}
+			r := w.run(ctx, steps, engine.Options{Ask: c.ask})
 			if r.Verdict != c.verdict || r.Interrupted != interrupted || !slices.Equal(w.told, c.told) {
 				t.Errorf("%s, interrupted %v, told %q; want %s, %q", r.Verdict, r.Interrupted, w.told, c.verdict, c.told)
 			}
-			events, err := lab.ReadEvents(filepath.Join(out, "r", "events.ndjson"))
-			if err != nil {
-				t.Fatal(err)
-			}
+			events := w.events()
 			asked := slices.IndexFunc(events, func(e lab.Event) bool { return e.Kind == lab.EventAsk })
 			if asked < 0 || events[asked].Question.Text != "Why?" || events[asked].Step != "1" {
 				t.Fatalf("the question is not in the journal: %+v", events)

@@ -136,8 +136,7 @@ func TestParts(t *testing.T) {
 // What the file alone shows to be wrong is refused when it is read.
 func TestWaitNeedsTime(t *testing.T) {
 	for _, step := range []string{"{do: wait}", "{do: wait, for: 0ms}"} {
-		text := "apiVersion: etcdrill/v1\nkind: Drill\nname: d\ntitle: t\nsteps: [" + step + "]\n"
-		if _, err := drill.Parse("d.yaml", []byte(text), engine.NewCatalog(), nil); err == nil || !strings.Contains(err.Error(), "expected a duration") {
+		if _, err := parseAt("d.yaml", "steps: ["+step+"]"); err == nil || !strings.Contains(err.Error(), "expected a duration") {
 			t.Errorf("%s: %v", step, err)
 		}
 	}

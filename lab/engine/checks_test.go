@@ -8,7 +8,6 @@ import (
 	"time"
 
 	"github.com/etcdrill/etcdrill/lab"
-	"github.com/etcdrill/etcdrill/lab/engine"
 )
 
 // timedCheck always holds. One of its calls is slow.
@@ -36,10 +35,7 @@ func (c *timedCheck) Holds(_ context.Context, e *lab.Env) error {
 }
 
 func runSingleStep(t *testing.T, step lab.Step) error {
-	w := newWorld(t)
-	s := &engine.Session{Parts: w.parts(), Journal: lab.NewJournal(nil, time.Now(), func(lab.Event) {})}
-	s.Cleanups = engine.OpenCleanupLog(w.dir)
-	s.Cluster, _ = w.Up(t.Context(), "x", lab.Spec{Members: 3})
+	s := newWorld(t).session(3, nil)
 	s.Cluster.Spec.Election = 300 * time.Millisecond
 	return s.RunStep(t.Context(), &step, "1")
 }

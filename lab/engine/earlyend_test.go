@@ -38,11 +38,7 @@ func TestFaultThatEndsEarlyIsRecordedOnce(t *testing.T) {
 					ended = append(ended, e.Fault)
 				}
 			}
-			w := newWorld(t)
-			report, err := engine.Run(t.Context(), w.drill(c.steps), w, engine.Options{Parts: w.parts(), Out: t.TempDir(), Tell: tell})
-			if err != nil {
-				t.Fatal(err)
-			}
+			report := newWorld(t).run(t.Context(), c.steps, engine.Options{Tell: tell})
 			if report.Verdict != lab.Pass || !slices.Equal(ended, c.ended) {
 				t.Errorf("verdict %s, ended early: %v, want pass and %v", report.Verdict, ended, c.ended)
 			}

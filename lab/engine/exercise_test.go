@@ -3,7 +3,6 @@ package engine_test
 import (
 	"context"
 	"errors"
-	"path/filepath"
 	"slices"
 	"testing"
 
@@ -71,20 +70,13 @@ func TestExercise(t *testing.T) {
 		"can't hand over":         {func(context.Context, *engine.Exercise) error { return errors.New("no screen") }, slices.Concat([]string{"save", "inject m2"}, solution), lab.Fail, nil},
 	} {
 		t.Run(name, func(t *testing.T) {
-			w, out := newWorld(t), t.TempDir()
-			r, err := engine.Run(t.Context(), w.drill(exercise), w, engine.Options{Parts: w.parts(), Out: out, ID: "r", HandOver: c.people})
-			if err != nil {
-				t.Fatal(err)
-			}
+			w := newWorld(t)
+			r := w.run(t.Context(), exercise, engine.Options{HandOver: c.people})
 			if want := slices.Concat(upTo, c.told, rest); r.Verdict != lab.Pass || !slices.Equal(w.told, want) {
 				t.Errorf("%s %s, told %q, want %q", r.Verdict, r.Reason, w.told, want)
 			}
-			events, err := lab.ReadEvents(filepath.Join(out, "r", "events.ndjson"))
-			if err != nil {
-				t.Fatal(err)
-			}
 			ends, help := lab.Verdict(""), []string(nil)
-			for _, e := range events {
+			for _, e := range w.events() {
 				switch e.Kind {
 				case lab.EventReturned:
 					ends = e.Verdict
@@ -107,7 +99,7 @@ func TestWrongExercises(t *testing.T) {
 		"wrong solution": {"- exercise: Repair m2.\n  given: [{break: hurt, member: m2}]\n  solution: [{do: mend, member: m1}]\n  goal: [{check: whole, member: m2}]\n", "drill.yaml:6: exercise Repair m2.: line 9: member: want whole, got broken"},
 	} {
 		t.Run(name, func(t *testing.T) {
-			if r := newWorld(t).run(t.Context(), c.steps, engine.KeepNever); r.Verdict == lab.Pass || r.Reason != c.reason {
+			if r := newWorld(t).run(t.Context(), c.steps, engine.Options{}); r.Verdict == lab.Pass || r.Reason != c.reason {
 				t.Errorf("got %s %q, want %q", r.Verdict, r.Reason, c.reason)
 			}
 		})

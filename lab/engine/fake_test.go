@@ -1,12 +1,11 @@
 package engine_test
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
-	"io"
 	"io/fs"
-	"net"
 	"os"
 	"path/filepath"
 	"strings"
@@ -14,6 +13,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/etcdrill/etcdrill/fixtures/ruletest"
 	"github.com/etcdrill/etcdrill/lab"
 	"github.com/etcdrill/etcdrill/lab/drill"
 	"github.com/etcdrill/etcdrill/lab/engine"
@@ -24,6 +24,7 @@ import (
 type world struct {
 	t      *testing.T
 	dir    string
+	out    string // It gets the record of the run.
 	mu     sync.Mutex
 	broken map[string]bool
 	told   []string
@@ -38,7 +39,8 @@ type world struct {
 }
 
 func newWorld(t *testing.T) *world {
-	return &world{t: t, dir: t.TempDir(), broken: map[string]bool{}, labs: map[string]bool{}, caps: lab.Capabilities{lab.CapSignal: "", lab.CapMembers: "", lab.CapChange: ""}}
+	return &world{t: t, dir: t.TempDir(), out: filepath.Join(t.TempDir(), "runs"), broken: map[string]bool{}, labs: map[string]bool{},
+		caps: lab.Capabilities{lab.CapSignal: "", lab.CapMembers: "", lab.CapChange: ""}}
 }
 
 func (w *world) tell(format string, args ...any) {
@@ -69,8 +71,9 @@ func (w *world) Up(_ context.Context, id string, s lab.Spec) (*lab.Cluster, erro
 	w.labs[id] = true
 	c := &lab.Cluster{ID: id, Driver: "world", Spec: s, Dir: w.dir, Forbids: w.forbids, Halts: w.halts, Capabilities: w.caps}
 	for i := range s.Members + s.Spares {
-		h := host{name: fmt.Sprintf("m%d", i+1), dir: w.dir}
-		c.Nodes = append(c.Nodes, &lab.Node{Name: h.name, Host: h, Etcd: lab.Etcd{Service: proc{w}, Config: "etcd.yaml"}})
+		name := fmt.Sprintf("m%d", i+1)
+		h := &ruletest.Host{Files: map[string]string{"etcd.yaml": "name: " + name}}
+		c.Nodes = append(c.Nodes, &lab.Node{Name: name, Host: h, Etcd: lab.Etcd{Service: proc{w}, Config: "etcd.yaml"}})
 	}
 	return c, nil
 }
@@ -90,24 +93,6 @@ func (w *world) ListLabs(context.Context) ([]lab.FoundLab, error) {
 	}
 	return out, nil
 }
-
-type host struct{ name, dir string }
-
-func (h host) Name() string { return h.name }
-func (h host) Addr() string { return h.name }
-func (h host) Dir() string  { return h.dir }
-func (h host) Run(_ context.Context, c lab.Cmd) (lab.Output, error) {
-	if c.Argv[0] == "false" {
-		return lab.Output{Stderr: []byte("no luck\n")}, &lab.ExitError{Host: h.name, Argv: c.Argv, Code: 1, Output: lab.Output{Stderr: []byte("no luck\n")}}
-	}
-	return lab.Output{}, nil
-}
-func (h host) Put(context.Context, string, fs.FileMode, io.Reader) error { return nil }
-func (h host) Get(_ context.Context, _ string, to io.Writer) error {
-	_, err := io.WriteString(to, "name: "+h.name)
-	return err
-}
-func (h host) Dial(context.Context, string) (net.Conn, error) { return nil, errors.New("no network") }
 
 type proc struct{ w *world }
 
@@ -147,7 +132,8 @@ func (a *act) Do(ctx context.Context, e *lab.Env) error {
 	}
 	switch a.Fail {
 	case "exit":
-		_, err := e.Run(ctx, e.Nodes[0].Host, lab.Cmd{Argv: []string{"false"}})
+		refusal := &lab.ExitError{Code: 1, Output: lab.Output{Stderr: []byte("no luck\n")}}
+		_, err := e.Run(ctx, &ruletest.Host{Broken: refusal}, lab.Cmd{Argv: []string{"false"}})
 		return err
 	case "find":
 		return lab.Failf("found it wanting")
@@ -316,15 +302,33 @@ func (w *world) drill(steps string) *lab.Drill {
 	return d
 }
 
-func (w *world) run(ctx context.Context, steps string, keep engine.Keep) *lab.Report {
+func (w *world) run(ctx context.Context, steps string, o engine.Options) *lab.Report {
 	w.t.Helper()
-	out := filepath.Join(w.t.TempDir(), "runs")
-	r, err := engine.Run(ctx, w.drill(steps), w, engine.Options{Parts: w.parts(), Out: out, ID: "r1", Keep: keep})
+	o.Parts = cmp.Or(o.Parts, w.parts())
+	o.Out, o.ID = w.out, "r1"
+	r, err := engine.Run(ctx, w.drill(steps), w, o)
 	if err != nil {
 		w.t.Fatal(err)
 	}
-	if _, err := os.Stat(filepath.Join(out, "latest", "history.jsonl")); err != nil {
+	if _, err := os.Stat(filepath.Join(w.out, "latest", "history.jsonl")); err != nil {
 		w.t.Errorf("latest does not lead to the run: %v", err)
 	}
 	return r
+}
+
+// events reads the record of the run.
+func (w *world) events() []lab.Event {
+	w.t.Helper()
+	events, err := lab.ReadEvents(filepath.Join(w.out, "r1", "events.ndjson"))
+	if err != nil {
+		w.t.Fatal(err)
+	}
+	return events
+}
+
+// session is for single steps. tell may be nil.
+func (w *world) session(members int, tell func(lab.Event)) *engine.Session {
+	s := &engine.Session{Parts: w.parts(), Journal: lab.NewJournal(nil, time.Now(), tell), Cleanups: engine.OpenCleanupLog(w.dir)}
+	s.Cluster, _ = w.Up(w.t.Context(), "x", lab.Spec{Members: members})
+	return s
 }

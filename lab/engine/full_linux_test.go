@@ -18,15 +18,11 @@ import (
 // which is no pass.
 func TestRecordHasNoRoom(t *testing.T) {
 	w := newWorld(t)
-	out := filepath.Join(t.TempDir(), "runs")
-	r, err := engine.Run(t.Context(), w.drill("- break: hurt\n- do: say\n  say: x\n"), w, engine.Options{Parts: w.parts(), Out: out, ID: "r1", Tell: func(e lab.Event) {
+	r := w.run(t.Context(), "- break: hurt\n- do: say\n  say: x\n", engine.Options{Tell: func(e lab.Event) {
 		if e.Kind == lab.EventFault {
-			fill(t, filepath.Join(out, "r1", "events.ndjson"))
+			fill(t, filepath.Join(w.out, "r1", "events.ndjson"))
 		}
 	}})
-	if err != nil {
-		t.Fatal(err)
-	}
 	if r.Verdict != lab.Error || !strings.Contains(r.Reason, "the run's record is incomplete") || !strings.Contains(r.Reason, syscall.ENOSPC.Error()) {
 		t.Errorf("%s: %s", r.Verdict, r.Reason)
 	}

@@ -5,14 +5,12 @@ import (
 	"testing"
 
 	"github.com/etcdrill/etcdrill/lab/drill"
-	"github.com/etcdrill/etcdrill/lab/engine"
 )
 
 // planSlowed returns the plan of a drill under --slow.
 func planSlowed(t *testing.T, cluster, steps string, slow int) string {
 	t.Helper()
-	text := "apiVersion: etcdrill/v1\nkind: Drill\nname: d\ntitle: D\ncluster: {" + cluster + "}\nsteps: [" + steps + "]\n"
-	d, err := drill.Parse("d.yaml", []byte(text), engine.NewCatalog(), nil)
+	d, err := parseAt("d.yaml", "cluster: {"+cluster+"}\nsteps: ["+steps+"]")
 	if err == nil {
 		err = drill.SlowDown(d, slow)
 	}

@@ -35,7 +35,7 @@ func TestReveal(t *testing.T) {
 			parts.Judge = engine.NewParts().Judge
 			var told []string
 			var shown []lab.Prediction
-			r, err := engine.Run(t.Context(), w.drill(c.steps), w, engine.Options{Parts: parts, Out: t.TempDir(), ID: "r",
+			r := w.run(t.Context(), c.steps, engine.Options{Parts: parts,
 				Ask: func(_ context.Context, q lab.Question) (string, error) {
 					told = append(told, q.Text)
 					return "broken", nil
@@ -43,9 +43,6 @@ func TestReveal(t *testing.T) {
 					told, shown = append(told, "reveal "+p.Right), append(shown, p)
 					return nil
 				}})
-			if err != nil {
-				t.Fatal(err)
-			}
 			first := r.Predictions[0]
 			if r.Verdict != c.verdict || !slices.Equal(told, c.told) || first.Mark(first.Answer) != c.mark {
 				t.Errorf("%s (%s), told %q, %+v; want %s, %q, marked %q", r.Verdict, r.Reason, told, first, c.verdict, c.told, c.mark)

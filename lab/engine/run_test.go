@@ -7,7 +7,6 @@ import (
 	"strings"
 	"testing"
 	"testing/synctest"
-	"time"
 
 	"github.com/etcdrill/etcdrill/lab"
 	"github.com/etcdrill/etcdrill/lab/engine"
@@ -171,7 +170,7 @@ func TestRun(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				w := newWorld(t)
-				r := w.run(t.Context(), c.steps, engine.KeepNever)
+				r := w.run(t.Context(), c.steps, engine.Options{})
 				if r.Verdict != c.verdict || !strings.Contains(r.Reason, c.reason) {
 					t.Errorf("got %s: %s\nwant %s: … %s …", r.Verdict, r.Reason, c.verdict, c.reason)
 				}
@@ -195,8 +194,7 @@ func TestResolvedOnce(t *testing.T) {
 			resolved++
 		}
 	}
-	s := &engine.Session{Parts: w.parts(), Journal: lab.NewJournal(nil, time.Now(), tell), Cleanups: engine.OpenCleanupLog(w.dir)}
-	s.Cluster, _ = w.Up(t.Context(), "x", lab.Spec{Members: 3})
+	s := w.session(3, tell)
 	d := w.drill("- check: look\n  member: leader\n  after: 5\n  within: 1h\n")
 	if err := s.RunStep(t.Context(), &d.Steps[0], "1"); err != nil {
 		t.Fatal(err)
@@ -209,7 +207,7 @@ func TestResolvedOnce(t *testing.T) {
 func TestRunSkipsBeforeAnythingStarts(t *testing.T) {
 	w := newWorld(t)
 	w.caps = lab.Capabilities{lab.CapSignal: "no signals on this planet"}
-	r := w.run(t.Context(), "- break: hurt\n", engine.KeepNever)
+	r := w.run(t.Context(), "- break: hurt\n", engine.Options{})
 	if r.Verdict != lab.Skipped || !strings.Contains(r.Reason, "no signals on this planet") || len(w.told) > 0 {
 		t.Errorf("got %s: %s, happened %q", r.Verdict, r.Reason, w.told)
 	}
@@ -218,7 +216,7 @@ func TestRunSkipsBeforeAnythingStarts(t *testing.T) {
 func TestRunWithoutLab(t *testing.T) {
 	w := newWorld(t)
 	w.upErr = errors.New("no room")
-	r := w.run(t.Context(), "- break: hurt\n", engine.KeepNever)
+	r := w.run(t.Context(), "- break: hurt\n", engine.Options{})
 	if r.Verdict != lab.Error || !strings.Contains(r.Reason, "could not bring the lab up: no room") {
 		t.Errorf("got %s: %s", r.Verdict, r.Reason)
 	}
@@ -229,13 +227,13 @@ func TestRunWithoutLab(t *testing.T) {
 func TestForbiddenFault(t *testing.T) {
 	w := newWorld(t)
 	w.forbids = func(member, fault string) bool { return member == "m1" && fault == "hurt" }
-	r := w.run(t.Context(), "- break: hurt\n  member: leader\n", engine.KeepNever)
+	r := w.run(t.Context(), "- break: hurt\n  member: leader\n", engine.Options{})
 	if r.Verdict != lab.Error || !strings.Contains(r.Reason, "forbids hurt on the host of m1") || slices.Contains(w.told, "inject m1") {
 		t.Errorf("got %s: %s, happened %q", r.Verdict, r.Reason, w.told)
 	}
 	w = newWorld(t)
 	w.forbids = func(member, _ string) bool { return member == "m1" }
-	if r := w.run(t.Context(), "- break: hurt\n  member: m2\n  as: a\n- heal: a\n", engine.KeepNever); r.Verdict != lab.Pass {
+	if r := w.run(t.Context(), "- break: hurt\n  member: m2\n  as: a\n- heal: a\n", engine.Options{}); r.Verdict != lab.Pass {
 		t.Errorf("on another host: got %s: %s", r.Verdict, r.Reason)
 	}
 }
@@ -248,7 +246,7 @@ func TestInterruptHealsAndTakesDown(t *testing.T) {
 			synctest.Wait() // until the drill waits in its check
 			cancel()
 		}()
-		r := w.run(ctx, "- break: hurt\n- check: look\n  fail: hang\n", engine.KeepNever)
+		r := w.run(ctx, "- break: hurt\n- check: look\n  fail: hang\n", engine.Options{})
 		if r.Verdict != lab.Error || !r.Interrupted {
 			t.Errorf("got %s, interrupted %v: %s", r.Verdict, r.Interrupted, r.Reason)
 		}
@@ -285,7 +283,7 @@ func TestHalt(t *testing.T) {
 						return errors.New("m2 is somebody else")
 					},
 				}
-				r := w.run(t.Context(), steps, engine.KeepNever)
+				r := w.run(t.Context(), steps, engine.Options{})
 				if r.Verdict != lab.Error || r.Interrupted || !strings.Contains(r.Reason, "stopped: m2 is somebody else") {
 					t.Errorf("got %s, interrupted %v: %s", r.Verdict, r.Interrupted, r.Reason)
 				}
@@ -309,7 +307,7 @@ func TestKeep(t *testing.T) {
 		{engine.KeepAlways, "- do: say\n  say: x\n", true},
 	} {
 		w := newWorld(t)
-		w.run(t.Context(), c.steps, c.keep)
+		w.run(t.Context(), c.steps, engine.Options{Keep: c.keep})
 		if w.kept != c.kept || slices.Contains(w.told, "down") == c.kept {
 			t.Errorf("--keep %s: kept %v, happened %q", c.keep, w.kept, w.told)
 		}
@@ -319,7 +317,7 @@ func TestKeep(t *testing.T) {
 func TestLeftBehindIsReported(t *testing.T) {
 	w := newWorld(t)
 	w.stays = []string{"process 4711 (m1)"}
-	r := w.run(t.Context(), "- do: say\n  say: x\n", engine.KeepNever)
+	r := w.run(t.Context(), "- do: say\n  say: x\n", engine.Options{})
 	if r.Verdict != lab.Pass || !slices.Contains(r.Left, "process 4711 (m1)") {
 		t.Errorf("got %s, left %q", r.Verdict, r.Left)
 	}
@@ -330,8 +328,8 @@ func TestLeftBehindIsReported(t *testing.T) {
 func TestSeedDecides(t *testing.T) {
 	pick := func(seed uint64) string {
 		w := newWorld(t)
-		h := &engine.Session{Parts: w.parts(), Seed: seed, Journal: lab.NewJournal(nil, time.Now(), nil), Cleanups: engine.OpenCleanupLog(w.dir)}
-		h.Cluster, _ = w.Up(t.Context(), "x", lab.Spec{Members: 9})
+		h := w.session(9, nil)
+		h.Seed = seed
 		d := w.drill("- break: hurt\n  member: random\n")
 		if err := h.RunStep(t.Context(), &d.Steps[0], "1"); err != nil {
 			t.Fatal(err)

@@ -124,17 +124,12 @@ func (s *Session) RunStep(ctx context.Context, step *lab.Step, index string) (er
 		}
 		return nil
 	case "parallel":
-		errs := make([]error, len(step.Steps))
-		var wg sync.WaitGroup
-		for i := range step.Steps {
-			wg.Go(func() {
-				if err := s.RunStep(ctx, &step.Steps[i], fmt.Sprintf("%s.%d", index, i+1)); err != nil {
-					errs[i] = wrapStep(&step.Steps[i], "", err)
-				}
-			})
-		}
-		wg.Wait()
-		return errors.Join(errs...)
+		return lab.Each(step.Steps, func(i int, _ lab.Step) error {
+			if err := s.RunStep(ctx, &step.Steps[i], fmt.Sprintf("%s.%d", index, i+1)); err != nil {
+				return wrapStep(&step.Steps[i], "", err)
+			}
+			return nil
+		})
 	}
 	return fmt.Errorf("step on line %d: unknown kind %q", step.Line, step.Kind)
 }

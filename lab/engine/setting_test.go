@@ -137,17 +137,11 @@ func TestFilesAreFoundBesideTheDrill(t *testing.T) {
 	}
 }
 
-// preparation is an action that returns an error, which may be nil.
-type preparation struct{ err error }
-
-func (*preparation) Doc() string                          { return "Prepare" }
-func (p *preparation) Do(context.Context, *lab.Env) error { return p.err }
-
 func TestNothingIsMeasuredBeforeTheDataIsPrepared(t *testing.T) {
-	for want, outcome := range map[string]error{"p1 up start load 1 end": nil, "p1": lab.Failf("no room")} {
+	for want, outcome := range map[string]string{"p1 up start load 1 end": "", "p1": "find"} {
 		w := newWorld(t)
 		d := w.drill("- ask: Why?\nload: {warmup: 0s}\n")
-		d.Prepare = []lab.Step{{Kind: "do", Name: "prepare", Args: &preparation{err: outcome}, Within: time.Minute}}
+		d.Prepare = []lab.Step{{Kind: "do", Name: "prepare", Args: &act{w: w, Fail: outcome}, Within: time.Minute}}
 		var order []string
 		parts := w.parts()
 		parts.Load = func(context.Context, *lab.Cluster, lab.LoadSpec, *lab.History, *lab.Journal, uint64) (lab.Load, error) {
