@@ -8,9 +8,7 @@ import (
 	"fmt"
 	"io/fs"
 	"net"
-	"os"
 	"path"
-	"path/filepath"
 	"reflect"
 	"slices"
 	"strings"
@@ -342,14 +340,11 @@ func (d *Driver) keep(ctx context.Context, base lifecycle.Record) error {
 		return err
 	}
 	r.Keep = true
-	record, err := os.ReadFile(filepath.Join(r.Dir, recordFile))
-	if err != nil {
-		return err
-	}
+	s := newShared(&lab.Cluster{Dir: r.Dir, Spec: r.Spec}, hosts)
 	return Each(ctx, hosts, func(ctx context.Context, h *Host) error {
 		var files hostfs.Batch
-		if r.Spec.IsAdopted() && slices.Index(hosts, h) < sharedHosts {
-			files.Write(path.Join(h.dir, sharedDir, recordFile), 0o600, string(record))
+		if err := s.addRecord(&files, h); err != nil {
+			return err
 		}
 		files.Write(path.Join(h.dir, ownerFile), 0o600, string(ownerText(r.Record)))
 		return files.Run(ctx, h)

@@ -20,6 +20,7 @@ import (
 	"github.com/etcdrill/etcdrill/drivers/lifecycle"
 	"github.com/etcdrill/etcdrill/drivers/linux"
 	"github.com/etcdrill/etcdrill/lab"
+	"github.com/etcdrill/etcdrill/lab/hostfs"
 )
 
 // An adopted cluster can be changed from any machine with the inventory. For that some of its hosts
@@ -97,6 +98,16 @@ func (s *shared) Save(ctx context.Context, file string) error {
 	return checkAny(s.onHosts(func(h *Host) error {
 		return lab.WriteFile(ctx, h, path.Join(sharedDir, filepath.ToSlash(file)), 0o600, data)
 	}))
+}
+
+// addRecord adds the record of the lab to the changes of a host, if that is one of those that have the files. s may be nil.
+func (s *shared) addRecord(files *hostfs.Batch, h *Host) error {
+	if s == nil || !slices.Contains(s.hosts, h) {
+		return nil
+	}
+	record, err := os.ReadFile(s.local(recordFile))
+	files.Write(path.Join(h.dir, sharedDir, recordFile), 0o600, string(record))
+	return err
 }
 
 // readShared reads the files that machines have shared on hosts. It leaves out hosts that can't be
