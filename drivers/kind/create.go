@@ -59,12 +59,7 @@ func Create(args []string) int {
 const readyLimit = 5 * time.Minute
 
 // progress prints the steps of kind.
-type progress struct{}
-
-func (progress) Warn(string)           {}
-func (progress) Warnf(string, ...any)  {}
-func (progress) Error(string)          {}
-func (progress) Errorf(string, ...any) {}
+type progress struct{ log.NoopLogger }
 
 func (p progress) V(level log.Level) log.InfoLogger { return steps(level == 0) }
 

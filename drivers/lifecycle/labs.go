@@ -225,8 +225,8 @@ func (l *Labs) find(id string) (Record, error) {
 	return r, nil
 }
 
-// Open finds a lab again, see lab.Driver.
-func (l *Labs) Open(ctx context.Context, id string) (*lab.Cluster, error) {
+// findOrFetch also finds a lab that another machine has made.
+func (l *Labs) findOrFetch(ctx context.Context, id string) (Record, error) {
 	r, err := l.find(id)
 	if errors.Is(err, fs.ErrNotExist) && l.parts.Fetch != nil {
 		dir, _ := l.Dir(id)
@@ -236,6 +236,12 @@ func (l *Labs) Open(ctx context.Context, id string) (*lab.Cluster, error) {
 			err = fmt.Errorf("lab %s, created by another machine: %w", id, ferr)
 		}
 	}
+	return r, err
+}
+
+// Open finds a lab again, see lab.Driver.
+func (l *Labs) Open(ctx context.Context, id string) (*lab.Cluster, error) {
+	r, err := l.findOrFetch(ctx, id)
 	if err != nil {
 		return nil, err
 	}
@@ -295,12 +301,7 @@ func (l *Labs) Down(ctx context.Context, id string) error {
 // refuseUnfinished refuses to release an existing cluster in the middle of an operation: its members
 // would start on half-changed data, and the journal would be gone. The lab is kept instead.
 func (l *Labs) refuseUnfinished(ctx context.Context, id string) error {
-	r, err := l.find(id)
-	if errors.Is(err, fs.ErrNotExist) && l.parts.Fetch != nil {
-		if dir, _ := l.Dir(id); l.parts.Fetch(ctx, id, dir) == nil { // another machine has made it
-			r, err = l.find(id)
-		}
-	}
+	r, err := l.findOrFetch(ctx, id)
 	if err != nil || !r.Spec.IsAdopted() || r.Spec.Adopt.ReadOnly() {
 		return nil
 	}

@@ -61,12 +61,8 @@ func Adopt(ctx context.Context, r Record, o Options, hosts []lab.Host) (c *lab.C
 		if err := r.Write(); err != nil {
 			return nil, nil, err
 		}
-		l, err := assemble(r, hosts)
-		if err != nil {
-			return nil, nil, err
-		}
-		l.setCaps(r.Caps)
-		return l.Cluster, func() {}, nil
+		c, err := Open(r, hosts)
+		return c, func() {}, err
 	}
 	if err := r.claimHosts(ctx, hosts); err != nil {
 		return nil, nil, err

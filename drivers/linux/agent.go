@@ -6,7 +6,6 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
-	"io"
 	"maps"
 	"net"
 	"net/http"
@@ -100,7 +99,7 @@ func RunAgent(file string) error {
 	a.keep.Store(c.Keep)
 	a.heard()
 	return a.Run(
-		func() error { return proxy.Serve(echoes, echo) },
+		func() error { return proxy.Serve(echoes, proxy.Echo) },
 		func() error { return http.Serve(control, rpc.Guard(c.Token, a.methods())) },
 		func() error {
 			for range time.Tick(time.Second) {
@@ -149,12 +148,6 @@ func listen(addr string) (net.Listener, error) {
 		return err
 	})
 	return l, err
-}
-
-// echo says back what it hears.
-func echo(c net.Conn) {
-	defer c.Close()
-	io.Copy(c, c)
 }
 
 // hostAgent is the agent of a Linux host. It undoes what was done to the host when

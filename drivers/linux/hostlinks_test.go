@@ -48,7 +48,7 @@ func TestHostLinks(t *testing.T) {
 		l, err := net.Listen("tcp", h.Echo)
 		testenv.Must(t, err)
 		defer l.Close()
-		go proxy.Serve(l, echo)
+		go func() { _ = proxy.Serve(l, proxy.Echo) }()
 	}
 	w, err := newHostLinks(ctx, c, Node{Name: "m1"}, proxy.New(hosts, time.Second))
 	testenv.Must(t, err)

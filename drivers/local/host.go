@@ -158,9 +158,6 @@ func (h *host) Put(ctx context.Context, path string, mode fs.FileMode, from io.R
 	if rel, err := filepath.Rel(h.Dir(), full); err != nil || !filepath.IsLocal(rel) {
 		return fmt.Errorf("%s: put %s: expected a path below %s", h.Name(), path, h.Dir())
 	}
-	if err := os.MkdirAll(filepath.Dir(full), 0o700); err != nil {
-		return fmt.Errorf("%s: put %s: %w", h.Name(), path, err)
-	}
 	if err := lifecycle.WriteFile(full, mode, from); err != nil {
 		return fmt.Errorf("%s: put %s: %w", h.Name(), path, err)
 	}

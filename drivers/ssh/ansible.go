@@ -5,6 +5,7 @@ import (
 	"cmp"
 	"fmt"
 	"io/fs"
+	"maps"
 	"os"
 	"path/filepath"
 	"regexp"
@@ -94,9 +95,7 @@ func (a *ansible) addHosts(pattern word, group string, vars map[string]word) {
 		if port != "" {
 			a.vars[name]["ansible_port"] = word{port, pattern.line, pattern.col}
 		}
-		for key, value := range vars {
-			a.vars[name][key] = value
-		}
+		maps.Copy(a.vars[name], vars)
 		a.group(group).hosts[name] = true
 	}
 }
@@ -196,13 +195,9 @@ func (a *ansible) varsOf(host string) map[string]word {
 	})
 	out := map[string]word{"inventory_hostname": {text: host}}
 	for _, name := range groups {
-		for key, value := range a.groups[name].vars {
-			out[key] = value
-		}
+		maps.Copy(out, a.groups[name].vars)
 	}
-	for key, value := range a.vars[host] {
-		out[key] = value
-	}
+	maps.Copy(out, a.vars[host])
 	return out
 }
 

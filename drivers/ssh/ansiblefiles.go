@@ -3,6 +3,7 @@ package ssh
 import (
 	"bytes"
 	"io/fs"
+	"maps"
 	"os"
 	"path/filepath"
 	"regexp"
@@ -106,29 +107,28 @@ func (a *ansible) readYAML(root ast.Node) []entry {
 	return a.entries()
 }
 
-func (a *ansible) readGroups(n ast.Node, parent string) {
+// pairsOrNone takes an empty value for an empty mapping.
+func (a *ansible) pairsOrNone(n ast.Node, says string) []*ast.MappingValueNode {
 	if _, empty := n.(*ast.NullNode); empty {
-		return
+		return nil
 	}
-	groups, _ := a.Pairs(n, "expected group names, each with `hosts`, `vars` or `children`")
-	for _, kv := range groups {
+	pairs, _ := a.Pairs(n, says)
+	return pairs
+}
+
+func (a *ansible) readGroups(n ast.Node, parent string) {
+	for _, kv := range a.pairsOrNone(n, "expected group names, each with `hosts`, `vars` or `children`") {
 		name := drill.KeyOf(kv)
 		g := a.group(name)
 		if parent != "" && parent != "all" {
 			g.parents = append(g.parents, parent)
 		}
-		if _, empty := kv.Value.(*ast.NullNode); empty {
-			continue
-		}
-		parts, _ := a.Pairs(kv.Value, "expected `hosts`, `vars` or `children`")
-		for _, part := range parts {
+		for _, part := range a.pairsOrNone(kv.Value, "expected `hosts`, `vars` or `children`") {
 			switch drill.KeyOf(part) {
 			case "hosts":
 				a.readHosts(part.Value, name)
 			case "vars":
-				for key, value := range a.readVars(part.Value) {
-					g.vars[key] = value
-				}
+				maps.Copy(g.vars, a.readVars(part.Value))
 			case "children":
 				a.readGroups(part.Value, name)
 			default:
@@ -139,11 +139,7 @@ func (a *ansible) readGroups(n ast.Node, parent string) {
 }
 
 func (a *ansible) readHosts(n ast.Node, group string) {
-	if _, empty := n.(*ast.NullNode); empty {
-		return
-	}
-	hosts, _ := a.Pairs(n, "expected host names, each followed by a colon")
-	for _, kv := range hosts {
+	for _, kv := range a.pairsOrNone(n, "expected host names, each followed by a colon") {
 		at := kv.Key.GetToken().Position
 		a.addHosts(word{drill.KeyOf(kv), at.Line, at.Column}, group, a.readVars(kv.Value))
 	}
@@ -152,11 +148,7 @@ func (a *ansible) readHosts(n ast.Node, group string) {
 // readVars reads variables with a single value. Others say nothing about logins.
 func (a *ansible) readVars(n ast.Node) map[string]word {
 	out := map[string]word{}
-	if _, empty := n.(*ast.NullNode); empty {
-		return out
-	}
-	vars, _ := a.Pairs(n, "expected variables with values")
-	for _, kv := range vars {
+	for _, kv := range a.pairsOrNone(n, "expected variables with values") {
 		key, value := drill.KeyOf(kv), kv.Value
 		at := value.GetToken().Position
 		switch value := value.(type) {

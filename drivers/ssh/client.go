@@ -26,10 +26,9 @@ type network struct {
 	hop    time.Duration // for one hop: connect, keys, login
 	every  time.Duration // how often a connection is tried
 	within time.Duration // how long it may be silent then
-	dial   func(ctx context.Context, addr string) (net.Conn, error)
-
-	mu    sync.Mutex
-	jumps map[string]*client
+	dial   func(ctx context.Context, network, addr string) (net.Conn, error)
+	mu     sync.Mutex
+	jumps  map[string]*client
 
 	password sudoPassword
 }
@@ -40,11 +39,8 @@ func newNetwork(acceptNew bool) *network {
 		hop:    15 * time.Second,
 		every:  5 * time.Second,
 		within: 15 * time.Second,
-		dial: func(ctx context.Context, addr string) (net.Conn, error) {
-			var d net.Dialer
-			return d.DialContext(ctx, "tcp", addr)
-		},
-		jumps: map[string]*client{},
+		dial:   new(net.Dialer).DialContext,
+		jumps:  map[string]*client{},
 	}
 }
 
@@ -257,7 +253,7 @@ func (c *client) reach(ctx context.Context) (net.Conn, error) {
 	if len(c.login.Jump) == 0 {
 		ctx, cancel := context.WithTimeout(ctx, c.net.hop)
 		defer cancel()
-		conn, err := c.net.dial(ctx, c.login.hostPort())
+		conn, err := c.net.dial(ctx, "tcp", c.login.hostPort())
 		if err != nil {
 			return nil, fmt.Errorf("%s: %w", c.login, err)
 		}

@@ -196,7 +196,7 @@ func TestJumps(t *testing.T) {
 	first, second, last := newServer(t, key.PublicKey(), func(s *server) { s.NoExec = true }), newServer(t, key.PublicKey()), newServer(t, key.PublicKey())
 	n := newNetwork(false)
 	// Only the first one can be reached from here.
-	n.dial = func(ctx context.Context, addr string) (net.Conn, error) {
+	n.dial = func(ctx context.Context, _, addr string) (net.Conn, error) {
 		if addr != first.Addr().String() {
 			return nil, fmt.Errorf("no way to %s", addr)
 		}

@@ -69,7 +69,7 @@ func (l Login) String() string {
 		return l.Machine
 	}
 
-	return l.User + "@" + net.JoinHostPort(l.Address, strconv.Itoa(l.Port))
+	return l.User + "@" + l.hostPort()
 }
 
 func (l Login) hostPort() string { return net.JoinHostPort(l.Address, strconv.Itoa(l.Port)) }

@@ -35,9 +35,7 @@ type trust struct {
 
 // HostKeyError says that a host could not prove its identity.
 type HostKeyError struct {
-	Host    string // as dialled
-	Changed bool   // it is known, and shows another key; never accepted
-	Key     string // fingerprint of what it shows
+	Changed bool // it is known, and shows another key; never accepted
 	what    string
 }
 
@@ -109,9 +107,7 @@ func (k *known) read(file, text string) error {
 		}
 		marker, hosts, key, _, _, err := ssh.ParseKnownHosts([]byte(line))
 		if err != nil {
-			if broken == nil {
-				broken = fmt.Errorf("%s: line %d: %w", file, i+1, err)
-			}
+			broken = cmp.Or(broken, fmt.Errorf("%s: line %d: %w", file, i+1, err))
 			continue
 		}
 		readable = true
@@ -229,7 +225,7 @@ func (k *known) check(_ string, _ net.Addr, shown ssh.PublicKey) error {
 		signer := certified && isSameKey(l.key, certificate.SignatureKey)
 		switch {
 		case l.marker == "revoked" && (same || signer):
-			return &HostKeyError{host, true, what, fmt.Sprintf("%s presents the host key %s, which %s:%d revokes: ask its owner", host, what, l.file, l.line)}
+			return &HostKeyError{true, fmt.Sprintf("%s presents the host key %s, which %s:%d revokes: ask its owner", host, what, l.file, l.line)}
 		case l.marker == "" && !l.other && !same:
 			others = append(others, l)
 		}
@@ -250,7 +246,7 @@ func (k *known) check(_ string, _ net.Addr, shown ssh.PublicKey) error {
 	case len(others) > 0:
 		return k.newChangedKeyError(what, others)
 	case !k.acceptNew && !k.login.AcceptNew:
-		return &HostKeyError{host, false, what, fmt.Sprintf("%s is not known: it presents the host key %s, and none of %s has a key for it.%s "+
+		return &HostKeyError{false, fmt.Sprintf("%s is not known: it presents the host key %s, and none of %s has a key for it.%s "+
 			"Compare it with the host's own, then log in once with ssh, or use --accept-new-host-keys", host, what, strings.Join(k.files, ", "), hint)}
 	}
 	return k.write(k.files[0], k.name, key)
@@ -273,7 +269,7 @@ func (k *known) newChangedKeyError(shown string, want []knownKey) *HostKeyError 
 		keys = append(keys, fmt.Sprintf("%s %s (%s:%d)", l.key.Type(), ssh.FingerprintSHA256(l.key), l.file, l.line))
 	}
 	host := k.login.hostPort()
-	return &HostKeyError{host, true, shown, fmt.Sprintf("the host key of %s has CHANGED: it presents %s, expected %s. "+
+	return &HostKeyError{true, fmt.Sprintf("the host key of %s has CHANGED: it presents %s, expected %s. "+
 		"Either the host was reinstalled or another one answers in its place: ask its owner, and only then remove that line (%s)",
 		host, shown, strings.Join(keys, " or "), lab.Quote([]string{"ssh-keygen", "-f", want[0].file, "-R", k.name}))}
 }

@@ -95,10 +95,9 @@ func Lock(ctx context.Context, files []LockFile, dir string, lost func(error)) (
 }
 
 func runLockScript(ctx context.Context, files []LockFile, owner, action string) error {
-	errs := make([]error, len(files))
-	_ = lab.Each(files, func(i int, f LockFile) error {
-		_, errs[i] = f.host.Run(ctx, lab.Cmd{Dir: "/", Argv: []string{"sh", "-c", lockScript, "sh", f.path, owner, action}})
-		return nil
+	errs := tryEach(files, func(_ int, f LockFile) error {
+		_, err := f.host.Run(ctx, lab.Cmd{Dir: "/", Argv: []string{"sh", "-c", lockScript, "sh", f.path, owner, action}})
+		return err
 	})
 	for _, err := range errs {
 		if exit := (*lab.ExitError)(nil); errors.As(err, &exit) && exit.Code == lockedByOther {

@@ -7,19 +7,15 @@ import (
 	"slices"
 	"strconv"
 	"strings"
-
-	"github.com/etcdrill/etcdrill/lab"
 )
 
 // resolve looks up what the entries refer to.
 func (r *reader) resolve(entries []entry, a *aliases) *Inventory {
 	inv := &Inventory{File: r.file}
 	names, logins := map[string]bool{}, map[string]string{}
-	roles := map[string][]string{} // by place
-	errs := make([]error, len(entries))
-	_ = lab.Each(entries, func(i int, e entry) error { // all at once: each alias may cost a process
-		errs[i] = e.login(&entries[i].config.Login, a)
-		return nil
+	roles := map[string][]string{}                        // by place
+	errs := tryEach(entries, func(i int, e entry) error { // all at once: each alias may cost a process
+		return e.login(&entries[i].config.Login, a)
 	})
 	for i, e := range entries {
 		c := e.config

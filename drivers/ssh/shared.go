@@ -69,11 +69,11 @@ func (s *shared) local(file string) string {
 	return filepath.Join(s.history, file)
 }
 
-// onHosts does something on all hosts, and returns the errors.
-func (s *shared) onHosts(do func(*Host) error) []error {
-	errs := make([]error, len(s.hosts))
-	lab.Each(s.hosts, func(i int, h *Host) error {
-		errs[i] = do(h)
+// tryEach does something with all items at once, and returns the error of each.
+func tryEach[T any](items []T, do func(i int, item T) error) []error {
+	errs := make([]error, len(items))
+	_ = lab.Each(items, func(i int, item T) error {
+		errs[i] = do(i, item)
 		return nil
 	})
 	return errs
@@ -95,7 +95,7 @@ func (s *shared) Save(ctx context.Context, file string) error {
 	if err != nil {
 		return err
 	}
-	return checkAny(s.onHosts(func(h *Host) error {
+	return checkAny(tryEach(s.hosts, func(_ int, h *Host) error {
 		return lab.WriteFile(ctx, h, path.Join(sharedDir, filepath.ToSlash(file)), 0o600, data)
 	}))
 }

@@ -121,19 +121,13 @@ func (k *Kernel) lines(rules []lab.LinkRule) []line {
 			}
 		}
 	}
-	var out []line
-	for _, ls := range [][]line{hosts.count, hosts.reset, hosts.drop, hosts.class} {
-		out = append(out, ls...)
-	}
+	out := slices.Concat(hosts.count, hosts.reset, hosts.drop, hosts.class)
 	if len(clients.count) > 0 {
 		for _, e := range k.others {
 			out = append(out, line{match{peer: e.Addr, everything: true}, doReturn, ""}, line{match{out: true, peer: e.Addr, everything: true}, doReturn, ""})
 		}
 	}
-	for _, ls := range [][]line{clients.count, clients.reset, clients.drop} {
-		out = append(out, ls...)
-	}
-	return out
+	return slices.Concat(out, clients.count, clients.reset, clients.drop)
 }
 
 // filter writes a set of rules into the kernel, instead of the one that is

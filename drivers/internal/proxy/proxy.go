@@ -161,10 +161,7 @@ func (n *Network) Probe(ctx context.Context, from, to string) (time.Duration, er
 	opened := make(chan error, 1)
 	reach := func(context.Context) (net.Conn, error) {
 		dst, echo := net.Pipe()
-		go func() {
-			io.Copy(echo, echo)
-			echo.Close()
-		}()
+		go Echo(echo)
 		return dst, nil
 	}
 	end := to
@@ -252,6 +249,12 @@ func Serve(l net.Listener, do func(net.Conn)) error {
 		}
 		go do(c)
 	}
+}
+
+// Echo says back what it hears.
+func Echo(c net.Conn) {
+	_, _ = io.Copy(c, c)
+	_ = c.Close()
 }
 
 // dialer opens connections from a host, or from here, to an address.

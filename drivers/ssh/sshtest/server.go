@@ -19,6 +19,8 @@ import (
 
 	"golang.org/x/crypto/ssh"
 	"golang.org/x/sys/unix"
+
+	"github.com/etcdrill/etcdrill/drivers/internal/proxy"
 )
 
 // Server is an ssh server in this process. It runs commands for real, as sshd
@@ -43,7 +45,7 @@ type Server struct {
 
 	mu     sync.Mutex
 	listen net.Listener
-	conns  map[net.Conn]bool
+	conns  sync.Map // the open ones are its keys
 }
 
 // Start listens on an address, a free port of loopback when it is empty, and
@@ -59,7 +61,7 @@ func (s *Server) Start(addr string) error {
 	s.mu.Lock()
 	s.listen = l
 	s.mu.Unlock()
-	go s.serve(l)
+	go func() { _ = proxy.Serve(l, s.serve) }() // until Stop
 	return nil
 }
 
@@ -93,10 +95,8 @@ func (s *Server) Setenv(e string) {
 
 // Cut breaks all connections without a word.
 func (s *Server) Cut() {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	for c := range s.conns {
-		c.Close()
+	for c := range s.conns.Range {
+		_ = c.(net.Conn).Close()
 	}
 }
 
@@ -107,26 +107,11 @@ func (s *Server) Close() error {
 	return nil
 }
 
-func (s *Server) serve(l net.Listener) {
-	for {
-		c, err := l.Accept()
-		if err != nil {
-			return
-		}
-		s.mu.Lock()
-		if s.conns == nil {
-			s.conns = map[net.Conn]bool{}
-		}
-		s.conns[c] = true
-		s.mu.Unlock()
-		go func() {
-			s.handle(c)
-			c.Close()
-			s.mu.Lock()
-			delete(s.conns, c)
-			s.mu.Unlock()
-		}()
-	}
+func (s *Server) serve(c net.Conn) {
+	s.conns.Store(c, true)
+	defer s.conns.Delete(c)
+	s.handle(c)
+	_ = c.Close()
 }
 
 func (s *Server) handle(tcp net.Conn) {
@@ -145,13 +130,7 @@ func (s *Server) handle(tcp net.Conn) {
 	}
 	s.Logins.Add(1)
 	defer conn.Close()
-	go func() {
-		for r := range requests { // keepalive
-			if r.WantReply {
-				r.Reply(false, nil)
-			}
-		}
-	}()
+	go ssh.DiscardRequests(requests) // It refuses keepalives, which is an answer.
 	var open atomic.Int64
 	for c := range channels {
 		switch c.ChannelType() {
