@@ -5,11 +5,14 @@ import (
 	"context"
 	"errors"
 	"io"
+	"math/rand/v2"
 	"net/http"
 	"net/url"
 	"os"
+	"os/signal"
 	"path"
 	"path/filepath"
+	"strconv"
 	"strings"
 	"syscall"
 	"testing"
@@ -24,68 +27,13 @@ import (
 func (s *suite) host(t *testing.T, c *lab.Cluster) {
 	h := c.Hosts()[0]
 
-	t.Run("arguments", func(t *testing.T) {
-		args := []string{"plain", "two words", "", "'single'", `"double"`, "line\nbreak", "$HOME", "`id`", "*", `back\slash`, "smörgås"}
-		out, err := h.Run(limit(t), lab.Cmd{Argv: append([]string{"printf", "<%s>"}, args...)})
-		must(t, err)
-		if want := "<" + strings.Join(args, "><") + ">"; string(out.Stdout) != want {
-			t.Errorf("got %q, want %q", out.Stdout, want)
-		}
-	})
-	t.Run("environment", func(t *testing.T) {
-		out, err := h.Run(limit(t), lab.Cmd{Argv: []string{"sh", "-c", `printf '%s|%s' "$DRILL" "$(pwd)"; printf oops >&2`}, Env: []string{"DRILL=a b"}})
-		must(t, err)
-		if want := "a b|" + h.Dir(); string(out.Stdout) != want || string(out.Stderr) != "oops" {
-			t.Errorf("got %q and %q, want %q", out.Stdout, out.Stderr, want)
-		}
-		out, err = h.Run(limit(t), lab.Cmd{Argv: []string{"pwd"}, Dir: "/"})
-		if err != nil || strings.TrimSpace(string(out.Stdout)) != "/" {
-			t.Errorf("in another directory: %q, %v", out.Stdout, err)
-		}
-	})
-	t.Run("input", func(t *testing.T) {
-		in := bytes.Repeat([]byte("0123456789"), 100_000)
-		out, err := h.Run(limit(t), lab.Cmd{Argv: []string{"cat"}, Stdin: bytes.NewReader(in)})
-		if err != nil || !bytes.Equal(out.Stdout, in) {
-			t.Errorf("%d bytes of %d came back, %v", len(out.Stdout), len(in), err)
-		}
-	})
-	t.Run("input that never ends", func(t *testing.T) {
-		ctx := limit(t)
-		in, open := io.Pipe()
-		context.AfterFunc(ctx, func() { _ = open.Close() })
-		_, err := h.Run(ctx, lab.Cmd{Argv: []string{"sh", "-c", "exit 7"}, Stdin: in})
-		var exit *lab.ExitError
-		if !errors.As(err, &exit) || exit.Code != 7 || ctx.Err() != nil {
-			t.Errorf("a command that has ended: %v; the context: %v", err, ctx.Err())
-		}
-	})
-	t.Run("input that breaks", func(t *testing.T) {
-		in := io.MultiReader(strings.NewReader("half"), iotest.ErrReader(errors.New("bad sector")))
-		if _, err := h.Run(limit(t), lab.Cmd{Argv: []string{"cat"}, Stdin: in}); err == nil {
-			t.Error("half of the input was taken for all of it")
-		}
-	})
+	Commands(t, h)
+	Input(t, h)
 	t.Run("output that is taken slowly", func(t *testing.T) {
 		var got slowWriter
 		_, err := h.Run(limit(t), lab.Cmd{Argv: []string{"sh", "-c", "printf first; sleep 0.2; printf ' last'"}, Stdout: &got})
 		if err != nil || string(got) != "first last" {
 			t.Errorf("got %q, %v", got, err)
-		}
-	})
-	t.Run("exit", func(t *testing.T) {
-		out, err := h.Run(limit(t), lab.Cmd{Argv: []string{"sh", "-c", "echo said; echo why >&2; exit 7"}})
-		var exit *lab.ExitError
-		if !errors.As(err, &exit) || exit.Code != 7 || exit.Host != h.Name() || string(out.Stdout) != "said\n" || exit.Text() != "why\n\nsaid" {
-			t.Errorf("got %#v and %q", err, out.Stdout)
-		}
-		_, err = h.Run(limit(t), lab.Cmd{Argv: []string{"sh", "-c", "kill -TERM $$"}})
-		if !errors.As(err, &exit) || exit.Code != -1 || exit.Signal == "" {
-			t.Errorf("killed: got %#v", err)
-		}
-		_, err = h.Run(limit(t), lab.Cmd{Argv: []string{"no-such-command"}})
-		if err == nil {
-			t.Error("a command that does not exist ran")
 		}
 	})
 	t.Run("tools", func(t *testing.T) {
@@ -96,71 +44,7 @@ func (s *suite) host(t *testing.T, c *lab.Cluster) {
 			}
 		}
 	})
-	t.Run("end of context", func(t *testing.T) {
-		ctx, cancel := context.WithCancel(limit(t))
-		ended := make(chan error, 1)
-		go func() {
-			_, err := h.Run(ctx, lab.Cmd{Argv: []string{"sh", "-c", "sleep 600 & echo $! >child.new; mv child.new child; wait"}})
-			ended <- err
-		}()
-		var pid string
-		until(t, "the child", func(ctx context.Context) error {
-			data, err := lab.ReadFile(ctx, h, "child")
-			pid = strings.TrimSpace(string(data))
-			return err
-		})
-		cancel()
-		if err := <-ended; !errors.Is(err, context.Canceled) {
-			t.Errorf("got %v, want the context's error", err)
-		}
-		until(t, "the whole group to be killed", func(ctx context.Context) error {
-			_, err := h.Run(ctx, lab.Cmd{Argv: []string{"sh", "-c", "kill -0 " + pid}})
-			if err == nil {
-				return errors.New("the child lives")
-			}
-			return nil
-		})
-	})
-	t.Run("files", func(t *testing.T) {
-		ctx := limit(t)
-		if _, err := lab.ReadFile(ctx, h, "not/there"); !isNotExist(err) {
-			t.Errorf("get: %v, want fs.ErrNotExist", err)
-		}
-		must(t, lab.WriteFile(ctx, h, "some/where/file", 0o640, []byte("one")))
-		must(t, lab.WriteFile(ctx, h, path.Join(h.Dir(), "some/where/file"), 0o400, []byte("two")))
-		data, err := lab.ReadFile(ctx, h, "some/where/file")
-		if err != nil || string(data) != "two" {
-			t.Errorf("get: %q, %v", data, err)
-		}
-		whole := filepath.Join(t.TempDir(), "whole")
-		must(t, os.WriteFile(whole, bytes.Repeat([]byte("large"), 1<<20), 0o600))
-		must(t, lab.UploadFile(ctx, h, "some/where/large", 0o400, whole))
-		if data, err := lab.ReadFile(ctx, h, "some/where/large"); err != nil || !bytes.Equal(data, bytes.Repeat([]byte("large"), 1<<20)) {
-			t.Errorf("get of what was uploaded: %d bytes, %v", len(data), err)
-		}
-		if err := h.Get(ctx, "some/where/large", full{}); !errors.Is(err, errFull) {
-			t.Errorf("download to where nothing can be written: %v, want %v", err, errFull)
-		}
-		if err := lab.UploadFile(ctx, h, "some/where/none", 0o400, whole+".none"); !isNotExist(err) {
-			t.Errorf("upload of nothing: %v, want fs.ErrNotExist", err)
-		}
-		out, err := h.Run(ctx, lab.Cmd{Argv: []string{"ls", "-ldn", "some/where", "some/where/file"}})
-		must(t, err)
-		for want, line := range map[string]string{"drwx------": strings.Split(string(out.Stdout), "\n")[0], "-r--------": strings.Split(string(out.Stdout), "\n")[1]} {
-			if !strings.HasPrefix(line, want) {
-				t.Errorf("%q, want mode %s", line, want)
-			}
-		}
-		// A put that cannot be leaves nothing lying about.
-		if err := lab.WriteFile(ctx, h, "some/where", 0o600, []byte("x")); err == nil {
-			t.Error("a directory was replaced by a file")
-		}
-		out, err = h.Run(ctx, lab.Cmd{Argv: []string{"ls", "-A", "some"}})
-		if err != nil || string(out.Stdout) != "where\n" {
-			t.Errorf("left behind: %q, %v", out.Stdout, err)
-		}
-	})
-	t.Run("whole or not at all", func(t *testing.T) { WholeFiles(t, h) })
+	t.Run("files", func(t *testing.T) { Files(t, h) })
 	t.Run("dial", func(t *testing.T) {
 		u, err := url.Parse(c.Nodes[0].Etcd.HealthURL)
 		must(t, err)
@@ -197,9 +81,231 @@ func (s *suite) host(t *testing.T, c *lab.Cluster) {
 	})
 }
 
-// WholeFiles replaces a file of a host again and again. A reader gets one content
+// Commands is the contract of Run, with no more input than a line.
+func Commands(t *testing.T, h lab.Host) {
+	t.Run("arguments", func(t *testing.T) { passArguments(t, h) })
+	t.Run("environment", func(t *testing.T) {
+		out, err := h.Run(limit(t), lab.Cmd{
+			Argv: []string{"sh", "-c", `printf '%s|%s|%s|%s' "$DRILL" "$EMPTY" "$(pwd)" "${PATH%%:*}"; printf oops >&2`},
+			Env:  []string{"DRILL=a 'b'\n$c\xff", "EMPTY="},
+		})
+		must(t, err)
+		if want := "a 'b'\n$c\xff||" + h.Dir() + "|" + h.Dir() + "/bin"; string(out.Stdout) != want || string(out.Stderr) != "oops" {
+			t.Errorf("got %q and %q, want %q", out.Stdout, out.Stderr, want)
+		}
+		out, err = h.Run(limit(t), lab.Cmd{Argv: []string{"pwd"}, Dir: "/"})
+		if err != nil || string(out.Stdout) != "/\n" {
+			t.Errorf("in another directory: %q, %v", out.Stdout, err)
+		}
+	})
+	t.Run("exit", func(t *testing.T) {
+		reportExits(t, h, nil)
+		reportExits(t, h, strings.NewReader("some\n"))
+		_, err := h.Run(limit(t), lab.Cmd{Argv: []string{"no-such-command"}})
+		if err == nil || !strings.Contains(err.Error(), "no-such-command") {
+			t.Errorf("a command that does not exist: %v", err)
+		}
+		if _, err := h.Run(limit(t), lab.Cmd{}); err == nil {
+			t.Error("no command ran")
+		}
+	})
+	t.Run("end of context", func(t *testing.T) {
+		killGroup(t, h, "child without input", nil)
+		killGroup(t, h, "child with input", strings.NewReader("some\n"))
+		ctx, cancel := context.WithCancel(limit(t))
+		cancel()
+		if _, err := h.Run(ctx, lab.Cmd{Argv: []string{"touch", "never"}}); !errors.Is(err, context.Canceled) {
+			t.Errorf("got %v", err)
+		}
+		if _, err := lab.ReadFile(limit(t), h, "never"); !isNotExist(err) {
+			t.Errorf("a command ran although it was canceled: %v", err)
+		}
+	})
+}
+
+func passArguments(t *testing.T, h lab.Host) {
+	args := []string{
+		"plain", "two words", "", "'single'", `"double"`, "line\nbreak\n", "\ttab", "$HOME", "${x}", "$(id)", "`id`", "*", "?", "[a]",
+		`back\slash`, `\n`, "smörgås 日本", "!bang", "#hash", "~", "-n", "--", "&", ";", "|", "<", ">", "(", ")", "{a,b}", "'", `'\''`,
+		`"`, "%s", "a=b", "\x01\x7f\xff",
+	}
+	for i := range 200 {
+		b := make([]byte, i%40)
+		for j := range b {
+			b[j] = byte(1 + rand.IntN(255))
+		}
+		args = append(args, string(b))
+	}
+	got := run(t, h, append([]string{"sh", "-c", `printf '%s\0' "$@"`, "sh"}, args...)...)
+	if want := strings.Join(args, "\x00") + "\x00"; got != want {
+		t.Errorf("got %q, want %q", got, want)
+	}
+}
+
+func reportExits(t *testing.T, h lab.Host, in io.Reader) {
+	var exit *lab.ExitError
+	for _, code := range []int{0, 7, 51, 102, 125, 127, 137, 153, 204, 255} {
+		out, err := h.Run(limit(t), lab.Cmd{Argv: []string{"sh", "-c", "echo said; echo why >&2; exit " + strconv.Itoa(code)}, Stdin: in})
+		if code == 0 {
+			must(t, err)
+		} else if !errors.As(err, &exit) || exit.Code != code || exit.Signal != "" || exit.Host != h.Name() || exit.Text() != "why\n\nsaid" {
+			t.Errorf("exit %d: got %#v", code, err)
+		}
+		if string(out.Stdout) != "said\n" || string(out.Stderr) != "why\n" {
+			t.Errorf("exit %d: printed %q and %q", code, out.Stdout, out.Stderr)
+		}
+	}
+	// Under nohup, commands would ignore HUP too. A process that listens for it passes on the default.
+	signal.Notify(make(chan os.Signal, 1), syscall.SIGHUP)
+	for _, name := range []string{"TERM", "KILL", "HUP", "SEGV"} {
+		_, err := h.Run(limit(t), lab.Cmd{Argv: []string{"sh", "-c", "kill -" + name + " $$"}, Stdin: in})
+		if !errors.As(err, &exit) || exit.Code != -1 || exit.Signal != "SIG"+name {
+			t.Errorf("killed by %s: got %#v", name, err)
+		}
+	}
+}
+
+// killGroup cancels a command that has started another one, whose pid it writes into a file.
+func killGroup(t *testing.T, h lab.Host, file string, in io.Reader) {
+	ctx, cancel := context.WithCancel(limit(t))
+	ended := make(chan error, 1)
+	go func() {
+		const script = `trap "" TERM HUP INT; sleep 600 & echo $! >"$1.new"; mv "$1.new" "$1"; wait`
+		_, err := h.Run(ctx, lab.Cmd{Argv: []string{"sh", "-c", script, "sh", file}, Stdin: in})
+		ended <- err
+	}()
+	pid := AwaitPID(t, h, file)
+	cancel()
+	if err := <-ended; !errors.Is(err, context.Canceled) || !strings.Contains(err.Error(), h.Name()) {
+		t.Errorf("got %v, want the context's error", err)
+	}
+	AwaitEnd(t, h, pid)
+}
+
+// AwaitPID waits until a file of a host holds the number of a process.
+func AwaitPID(t *testing.T, h lab.Host, file string) (pid int) {
+	t.Helper()
+	until(t, "a pid in "+file, func(ctx context.Context) error {
+		text, err := lab.ReadFile(ctx, h, file)
+		if err == nil {
+			pid, err = strconv.Atoi(strings.TrimSpace(string(text)))
+		}
+		return err
+	})
+	return pid
+}
+
+// AwaitEnd waits until a process of a host has ended. It may be a zombie: nobody buries it in a container without an init.
+func AwaitEnd(t *testing.T, h lab.Host, pid int) {
+	t.Helper()
+	until(t, "the end of process "+strconv.Itoa(pid), func(ctx context.Context) error {
+		_, err := h.Run(ctx, lab.Cmd{Argv: []string{"sh", "-c", `! kill -0 "$0" || grep -q ') Z ' "/proc/$0/stat"`, strconv.Itoa(pid)}})
+		return err
+	})
+}
+
+// Input is the contract of Run for any input.
+func Input(t *testing.T, h lab.Host) {
+	t.Run("input", func(t *testing.T) {
+		in := make([]byte, 5<<20+17)
+		for i := range in {
+			in[i] = byte(rand.Uint32())
+		}
+		for name, r := range map[string]io.Reader{
+			"large": bytes.NewReader(in), "empty": strings.NewReader(""), "odd pieces": iotest.HalfReader(bytes.NewReader(in[:100_000])),
+			"bytes": iotest.OneByteReader(strings.NewReader("3\n0\n0\nabc")),
+		} {
+			want := map[string][]byte{"large": in, "empty": {}, "odd pieces": in[:100_000], "bytes": []byte("3\n0\n0\nabc")}[name]
+			out, err := h.Run(limit(t), lab.Cmd{Argv: []string{"cat"}, Stdin: r})
+			if err != nil || !bytes.Equal(out.Stdout, want) {
+				t.Errorf("%s: %d bytes of %d came back, %v", name, len(out.Stdout), len(want), err)
+			}
+		}
+	})
+	t.Run("input that is not read", func(t *testing.T) {
+		ctx := limit(t)
+		out, err := h.Run(ctx, lab.Cmd{Argv: []string{"sh", "-c", "exec <&-; echo bye"}, Stdin: bytes.NewReader(make([]byte, 8<<20))})
+		if err != nil || string(out.Stdout) != "bye\n" {
+			t.Errorf("%q, %v", out.Stdout, err)
+		}
+		never, open := io.Pipe()
+		context.AfterFunc(ctx, func() { _ = open.Close() })
+		out, err = h.Run(ctx, lab.Cmd{Argv: []string{"sh", "-c", "echo bye; exit 7"}, Stdin: never})
+		var exit *lab.ExitError
+		if !errors.As(err, &exit) || exit.Code != 7 || string(out.Stdout) != "bye\n" || ctx.Err() != nil {
+			t.Errorf("input that never comes: %q, %v; the context: %v", out.Stdout, err, ctx.Err())
+		}
+	})
+	t.Run("input that breaks", func(t *testing.T) {
+		broken := errors.New("the disk is on fire")
+		half := io.MultiReader(strings.NewReader("half"), iotest.ErrReader(broken))
+		_, err := h.Run(limit(t), lab.Cmd{Argv: []string{"sh", "-c", "cat >/dev/null; touch done"}, Stdin: half})
+		if !errors.Is(err, broken) {
+			t.Errorf("got %v", err)
+		}
+		if _, err := lab.ReadFile(limit(t), h, "done"); !isNotExist(err) {
+			t.Errorf("the command took half of the input for all of it: %v", err)
+		}
+	})
+}
+
+// Files is the contract of Put and Get.
+func Files(t *testing.T, h lab.Host) {
+	ctx := limit(t)
+	if _, err := lab.ReadFile(ctx, h, "not/there"); !isNotExist(err) || !strings.Contains(err.Error(), "not/there") {
+		t.Errorf("get: %v, want fs.ErrNotExist", err)
+	}
+	if _, err := lab.ReadFile(ctx, h, "."); err == nil || isNotExist(err) {
+		t.Errorf("get of a directory: %v", err)
+	}
+	const dir = "some/-where 'odd'"
+	const odd = dir + "/file name\n"
+	must(t, lab.WriteFile(ctx, h, odd, 0o640, []byte("one")))
+	must(t, lab.WriteFile(ctx, h, path.Join(h.Dir(), odd), 0o400, []byte("two\x00")))
+	must(t, lab.WriteFile(ctx, h, "some/empty", 0o600, nil))
+	large := bytes.Repeat([]byte("large"), 1<<20)
+	whole := filepath.Join(t.TempDir(), "whole")
+	must(t, os.WriteFile(whole, large, 0o600))
+	must(t, lab.UploadFile(ctx, h, "some/large", 0o400, whole))
+	for file, want := range map[string][]byte{odd: []byte("two\x00"), "some/empty": nil, "some/large": large} {
+		if data, err := lab.ReadFile(ctx, h, file); err != nil || !bytes.Equal(data, want) {
+			t.Errorf("get of %q: %d bytes, %v", file, len(data), err)
+		}
+	}
+	for file, mode := range map[string]string{"some": "drwx------", dir: "drwx------", odd: "-r--------"} {
+		if line := run(t, h, "ls", "-ldn", file); !strings.HasPrefix(line, mode) {
+			t.Errorf("%q, want mode %s", line, mode)
+		}
+	}
+	if err := h.Get(ctx, "some/large", full{}); !errors.Is(err, errFull) {
+		t.Errorf("download to where nothing can be written: %v, want %v", err, errFull)
+	}
+	if err := lab.UploadFile(ctx, h, "some/none", 0o400, whole+".none"); !isNotExist(err) {
+		t.Errorf("upload of nothing: %v, want fs.ErrNotExist", err)
+	}
+
+	// A put that cannot be leaves nothing lying about.
+	for file, what := range map[string]string{dir: "a directory was replaced by a file", "some/empty/below": "a file below a file"} {
+		if lab.WriteFile(ctx, h, file, 0o600, []byte("x")) == nil {
+			t.Error(what)
+		}
+	}
+	if left := run(t, h, "env", "LC_ALL=C", "ls", "-A", "some"); left != "-where 'odd'\nempty\nlarge\n" {
+		t.Errorf("left behind: %q", left)
+	}
+	wholeFiles(t, h)
+}
+
+func run(t *testing.T, h lab.Host, argv ...string) string {
+	t.Helper()
+	out, err := h.Run(limit(t), lab.Cmd{Argv: argv})
+	must(t, err)
+	return string(out.Stdout)
+}
+
+// wholeFiles replaces a file of a host again and again. A reader gets one content
 // or the other, never a part.
-func WholeFiles(t *testing.T, h lab.Host) {
+func wholeFiles(t *testing.T, h lab.Host) {
 	t.Helper()
 	ctx, size := limit(t), 1<<20
 	must(t, lab.WriteFile(ctx, h, "blob", 0o600, bytes.Repeat([]byte{'a'}, size)))

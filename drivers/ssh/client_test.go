@@ -13,20 +13,19 @@ import (
 	"testing"
 	"time"
 
+	"github.com/etcdrill/etcdrill/drivers/drivertest"
+	"github.com/etcdrill/etcdrill/fixtures/testenv"
 	"github.com/etcdrill/etcdrill/lab"
 )
 
 //test:needs ssh:all
 func TestConnectionLost(t *testing.T) {
-	for name, start := range ways {
-		t.Run(name, func(t *testing.T) {
-			h, s := start(t)
-			testLost(t, h, s.Cut)
-			if n := s.Logins.Load(); n != 3 {
-				t.Errorf("%d logins, want one, and one after each cut", n)
-			}
-		})
-	}
+	eachWay(t, func(t *testing.T, h *Host, s *server) {
+		testLost(t, h, s.Cut)
+		if n := s.Logins.Load(); n != 3 {
+			t.Errorf("%d logins, want one, and one after each cut", n)
+		}
+	})
 }
 
 // testLost cuts the connection under commands: they fail, they end on the
@@ -39,14 +38,14 @@ func testLost(t *testing.T, h *Host, cut func()) {
 			_, err := h.Run(limit(t), lab.Cmd{Argv: []string{"sh", "-c", `trap "" TERM HUP INT PIPE; sleep 600 & echo $! >"$1.new"; mv "$1.new" "$1"; cat; wait; touch "$1.whole"`, "sh", file}, Stdin: in})
 			ended <- err
 		}()
-		pid := pidIn(t, file)
+		pid := drivertest.AwaitPID(t, testenv.Host{}, file)
 		cut()
 		err := <-ended
 		var exit *lab.ExitError
 		if !errors.Is(err, errLost) || errors.As(err, &exit) || !strings.Contains(err.Error(), h.String()) || !strings.Contains(err.Error(), "sleep 600") {
 			t.Errorf("%s: got %v", name, err)
 		}
-		dies(t, pid)
+		drivertest.AwaitEnd(t, testenv.Host{}, pid)
 		if got := run(t, h, "echo", "again"); got != "again\n" {
 			t.Errorf("%s: got %q", name, got)
 		}

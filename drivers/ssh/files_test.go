@@ -5,7 +5,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"io/fs"
 	"math/rand/v2"
 	"os"
 	"os/exec"
@@ -15,55 +14,20 @@ import (
 	"testing"
 
 	"github.com/etcdrill/etcdrill/drivers/drivertest"
+	"github.com/etcdrill/etcdrill/fixtures/ruletest"
 	"github.com/etcdrill/etcdrill/lab"
 )
 
 //test:needs ssh:all
 func TestFiles(t *testing.T) {
-	for name, start := range ways {
-		t.Run(name, func(t *testing.T) {
-			h, _ := start(t)
-			testFiles(t, h)
-		})
-	}
+	eachWay(t, func(t *testing.T, h *Host, _ *server) { testFiles(t, h) })
 }
 
-// testFiles is the contract of lab.Host's Put and Get.
+// testFiles is the contract of lab.Host's Put and Get, and what this driver adds to it.
 func testFiles(t *testing.T, h *Host) {
-	ctx := limit(t)
-	if _, err := lab.ReadFile(ctx, h, "not/there"); !errors.Is(err, fs.ErrNotExist) || !strings.Contains(err.Error(), "not/there") {
-		t.Errorf("get: %v", err)
-	}
-	if _, err := lab.ReadFile(ctx, h, "."); err == nil || errors.Is(err, fs.ErrNotExist) {
-		t.Errorf("get of a directory: %v", err)
-	}
-	odd := "some/-where 'odd'/file name\n"
-	must(t, lab.WriteFile(ctx, h, odd, 0o640, []byte("one")))
-	must(t, lab.WriteFile(ctx, h, filepath.Join(h.Dir(), odd), 0o400, []byte("two\x00")))
-	data, err := lab.ReadFile(ctx, h, odd)
-	if err != nil || string(data) != "two\x00" {
-		t.Errorf("get: %q, %v", data, err)
-	}
-	for path, want := range map[string]fs.FileMode{"some": 0o700, "some/-where 'odd'": 0o700, odd: 0o400} {
-		info, err := os.Stat(filepath.Join(h.Dir(), path))
-		if err != nil || info.Mode().Perm() != want {
-			t.Errorf("%s: %v, %v, want %v", path, info, err, want)
-		}
-	}
-	must(t, lab.WriteFile(ctx, h, "empty", 0o600, nil))
-	if data, err := lab.ReadFile(ctx, h, "empty"); err != nil || len(data) != 0 {
-		t.Errorf("%q, %v", data, err)
-	}
-	if err := lab.WriteFile(ctx, h, "some", 0o600, []byte("x")); err == nil || !strings.Contains(err.Error(), "directory") {
-		t.Errorf("a directory was replaced by a file: %v", err)
-	}
-	if err := lab.WriteFile(ctx, h, "empty/below", 0o600, nil); err == nil {
-		t.Error("a file below a file")
-	}
-	left(t, h, "some", "-where 'odd'")
-	left(t, h, ".", "empty", "some")
-
-	drivertest.WholeFiles(t, h)
+	drivertest.Files(t, h)
+	ruletest.Phrases(t)("a file in place of a directory", lab.WriteFile(limit(t), h, "some", 0o600, []byte("x")), "directory")
+	left(t, h, ".", "blob", "some")
 }
 
 // left compares what a directory of the host holds.
@@ -85,16 +49,9 @@ func left(t *testing.T, h *Host, dir string, want ...string) {
 func TestPutsAtOnce(t *testing.T) {
 	h, _ := startHost(t)
 	ctx := limit(t)
-	all := hosts(h, 20)
-	errs := make(chan error, len(all))
-	for i := range all {
-		go func() { errs <- lab.WriteFile(ctx, h, "same", 0o600, []byte(strings.Repeat(strconv.Itoa(i%10), 1000))) }()
-	}
-	for range all {
-		if err := <-errs; err != nil {
-			t.Error(err)
-		}
-	}
+	must(t, lab.Each(hosts(h, 20), func(i int, h *Host) error {
+		return lab.WriteFile(ctx, h, "same", 0o600, []byte(strings.Repeat(strconv.Itoa(i%10), 1000)))
+	}))
 	data, err := lab.ReadFile(ctx, h, "same")
 	if err != nil || len(data) != 1000 || bytes.Count(data, data[:1]) != 1000 {
 		t.Errorf("%d bytes, %v", len(data), err)
@@ -104,12 +61,7 @@ func TestPutsAtOnce(t *testing.T) {
 
 //test:needs ssh:all
 func TestPutCutInTheMiddle(t *testing.T) {
-	for name, start := range ways {
-		t.Run(name, func(t *testing.T) {
-			h, s := start(t)
-			testPutCutInTheMiddle(t, h, s)
-		})
-	}
+	eachWay(t, testPutCutInTheMiddle)
 }
 
 func testPutCutInTheMiddle(t *testing.T, h *Host, s *server) {
@@ -151,15 +103,10 @@ func TestPartialFiles(t *testing.T) {
 //
 //test:needs ssh:all
 func TestDiskFull(t *testing.T) {
-	for name, start := range ways {
-		t.Run(name, func(t *testing.T) {
-			h, _ := start(t)
-			testDiskFull(t, h)
-		})
-	}
+	eachWay(t, testDiskFull)
 }
 
-func testDiskFull(t *testing.T, h *Host) {
+func testDiskFull(t *testing.T, h *Host, _ *server) {
 	ctx := limit(t)
 	run(t, h, "true")
 	needThisMachine(t)
@@ -218,7 +165,4 @@ func TestUpload(t *testing.T) {
 	content[7]++
 	must(t, os.WriteFile(file, content, 0o600))
 	upload()
-	if err := lab.UploadFile(ctx, h, "x", 0o600, file+".not"); !errors.Is(err, fs.ErrNotExist) {
-		t.Errorf("got %v", err)
-	}
 }

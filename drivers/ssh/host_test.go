@@ -4,15 +4,15 @@ import (
 	"bytes"
 	"context"
 	"errors"
-	"fmt"
 	"io"
 	"net"
 	"net/http"
 	"net/http/httptest"
 	"os"
 	"path/filepath"
-	"strconv"
+	"slices"
 	"strings"
+	"sync"
 	"syscall"
 	"testing"
 	"time"
@@ -62,55 +62,14 @@ func run(t testing.TB, h *Host, argv ...string) string {
 	return string(out.Stdout)
 }
 
-// pidIn waits until a file holds the number of a process.
-func pidIn(t *testing.T, file string) int {
-	t.Helper()
-	pid := 0
-	must(t, lab.Until(limit(t), "a pid in "+file, func(context.Context) error {
-		text, err := os.ReadFile(file)
-		if err != nil {
-			return err
-		}
-		pid, err = strconv.Atoi(strings.TrimSpace(string(text)))
-		return err
-	}))
-	return pid
-}
-
-// dies waits until a process is gone.
-func dies(t *testing.T, pid int) {
-	t.Helper()
-	must(t, lab.Until(limit(t), fmt.Sprintf("process %d to be gone", pid), func(context.Context) error {
-		stat, err := os.ReadFile(fmt.Sprintf("/proc/%d/stat", pid))
-		if err != nil {
-			return nil
-		}
-		if _, after, _ := strings.Cut(string(stat), ") "); strings.HasPrefix(after, "Z") {
-			return nil // nobody buries it in a container without an init
-		}
-		return errors.New("it lives")
-	}))
-}
-
-func hosts(h *Host, n int) []*Host {
-	out := make([]*Host, n)
-	for i := range out {
-		out[i] = h
-	}
-	return out
-}
+func hosts(h *Host, n int) []*Host { return slices.Repeat([]*Host{h}, n) }
 
 //test:needs ssh:all
 func TestDial(t *testing.T) {
-	for name, start := range ways {
-		t.Run(name, func(t *testing.T) {
-			h, _ := start(t)
-			testDial(t, h)
-		})
-	}
+	eachWay(t, testDial)
 }
 
-func testDial(t *testing.T, h *Host) {
+func testDial(t *testing.T, h *Host, _ *server) {
 	web := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) { io.Copy(w, r.Body) }))
 	defer web.Close()
 	client := &http.Client{Transport: &http.Transport{DialContext: func(ctx context.Context, _, addr string) (net.Conn, error) { return h.Dial(ctx, addr) }}}
@@ -126,9 +85,7 @@ func testDial(t *testing.T, h *Host) {
 	}
 	client.CloseIdleConnections()
 
-	silent, err := net.Listen("tcp", "127.0.0.1:0")
-	must(t, err)
-	defer silent.Close()
+	silent := testenv.Listen(t)
 	conn, err := h.Dial(limit(t), silent.Addr().String())
 	must(t, err)
 	if conn.RemoteAddr().String() != silent.Addr().String() {
@@ -140,20 +97,25 @@ func testDial(t *testing.T, h *Host) {
 	}
 	far, err := silent.Accept()
 	must(t, err)
-	_, err = conn.Write([]byte("last words"))
-	must(t, err)
-	must(t, conn.Close())
-	if got, err := io.ReadAll(far); err != nil || string(got) != "last words" {
-		t.Errorf("%q, %v", got, err)
+	var farErr error
+	var heard []byte
+	var reading sync.WaitGroup
+	reading.Go(func() { heard, farErr = io.ReadAll(far) })
+	_, err = conn.Write(body)
+	must(t, errors.Join(err, conn.Close()))
+	if reading.Wait(); farErr != nil || !bytes.Equal(heard, body) {
+		t.Errorf("%d bytes of %d arrived before the close: %v", len(heard), len(body), farErr)
 	}
+
 	conn, err = h.Dial(limit(t), silent.Addr().String())
 	must(t, err)
-	if far, err = silent.Accept(); err == nil {
-		far.Close()
-	}
+	far, err = silent.Accept()
+	must(t, err)
+	_, err = io.WriteString(far, "bye")
+	must(t, errors.Join(err, far.Close()))
 	conn.SetReadDeadline(time.Now().Add(patience)) // fails if the news is here already
-	if _, err := conn.Read(make([]byte, 1)); err != io.EOF {
-		t.Errorf("closed by the other side: %v", err)
+	if got, err := io.ReadAll(conn); err != nil || string(got) != "bye" {
+		t.Errorf("closed by the other side: %q, %v", got, err)
 	}
 	conn.Close()
 

@@ -16,6 +16,8 @@ import (
 	"golang.org/x/crypto/ssh"
 	"golang.org/x/crypto/ssh/knownhosts"
 
+	"github.com/etcdrill/etcdrill/drivers/drivertest"
+	"github.com/etcdrill/etcdrill/fixtures/testenv"
 	"github.com/etcdrill/etcdrill/lab"
 )
 
@@ -209,7 +211,7 @@ func TestProxyCommand(t *testing.T) {
 	if got := run(t, h, "echo", "over there"); got != "over there\n" {
 		t.Errorf("got %q", got)
 	}
-	process := pidIn(t, pid)
+	process := drivertest.AwaitPID(t, testenv.Host{}, pid)
 	h.Close()
 	must(t, lab.Until(limit(t), "the command to end", func(context.Context) error {
 		if err := syscall.Kill(process, 0); !errors.Is(err, syscall.ESRCH) {

@@ -2,16 +2,13 @@ package ssh
 
 import (
 	"os"
-	"os/signal"
 	"path/filepath"
 	"strings"
-	"syscall"
 	"testing"
 )
 
 func TestThisMachineIsAHost(t *testing.T) {
 	needLinux(t)
-	signal.Notify(make(chan os.Signal, 1), syscall.SIGHUP) // see TestRun
 	t.Setenv("ETCDCTL_ENDPOINTS", "elsewhere")
 	for _, way := range []string{"served", "shell"} {
 		t.Run(way, func(t *testing.T) {

@@ -6,7 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"net"
 	"net/http"
 	"net/http/httptest"
 	"os"
@@ -14,11 +13,12 @@ import (
 	"strings"
 	"sync"
 	"sync/atomic"
-	"syscall"
 	"testing"
 	"testing/iotest"
 	"time"
 
+	"github.com/etcdrill/etcdrill/drivers/drivertest"
+	"github.com/etcdrill/etcdrill/drivers/internal/proxy"
 	"github.com/etcdrill/etcdrill/fixtures/testenv"
 	"github.com/etcdrill/etcdrill/lab"
 )
@@ -120,48 +120,23 @@ func TestServedRefusals(t *testing.T) {
 
 // group starts a command that starts another, and returns when both run, with
 // the pid of the other.
-func group(t *testing.T, h *Host, ctx context.Context) (pid string, ended <-chan error) {
+func group(t *testing.T, h *Host, ctx context.Context) (pid int, ended <-chan error) {
 	t.Helper()
 	done := make(chan error, 1)
 	go func() {
 		_, err := h.Run(ctx, lab.Cmd{Argv: []string{"sh", "-c", "sleep 600 & echo $! >child.new; mv child.new child; wait"}})
 		done <- err
 	}()
-	testenv.Must(t, lab.Until(limit(t), "the child", func(ctx context.Context) error {
-		data, err := lab.ReadFile(ctx, h, "child")
-		pid = strings.TrimSpace(string(data))
-		return err
-	}))
-	return pid, done
-}
-
-// waitForEnd waits until a process has ended. It may still be a zombie.
-func waitForEnd(t *testing.T, pid string) {
-	t.Helper()
-	testenv.Must(t, lab.Until(limit(t), "the child to be killed", func(context.Context) error {
-		stat, err := os.ReadFile(filepath.Join("/proc", pid, "stat"))
-		if err == nil && !strings.Contains(string(stat), ") Z ") {
-			return errors.New("it lives")
-		}
-		return nil
-	}))
-}
-
-func needsProc(t *testing.T) {
-	t.Helper()
-	if _, err := os.Stat("/proc/self/stat"); err != nil {
-		t.Skip("this system has no /proc")
-	}
+	return drivertest.AwaitPID(t, h, "child"), done
 }
 
 // A process on a host whose caller is silent ends what it runs, and itself.
 func TestServedCommandIsKilledBySilence(t *testing.T) {
-	needsProc(t)
 	h, s := served(t)
 	s.silence = 50 * time.Millisecond
 	pid, ended := group(t, h, limit(t))
 	s.frozen.Store(true)
-	waitForEnd(t, pid)
+	drivertest.AwaitEnd(t, testenv.Host{}, pid)
 	s.all.Wait()
 	s.frozen.Store(false)
 	s.end()
@@ -177,12 +152,6 @@ func TestServedCommandIsKilledBySilence(t *testing.T) {
 // killed.
 func TestServedInputIsCut(t *testing.T) {
 	h, _ := served(t)
-	broken := errors.New("the disk is on fire")
-	half := io.MultiReader(strings.NewReader("half"), iotest.ErrReader(broken))
-	if _, err := h.Run(limit(t), lab.Cmd{Argv: []string{"cat"}, Stdin: half}); !errors.Is(err, broken) {
-		t.Errorf("got %v, want the error of the input", err)
-	}
-
 	head, err := encodeHead(command{Argv: []text{"sh", "-c", "cat; echo whole >whole"}})
 	testenv.Must(t, err)
 	ctx, kill := context.WithCancel(limit(t))
@@ -198,7 +167,6 @@ func TestServedInputIsCut(t *testing.T) {
 // A killed etcdrill leaves no command behind, and the next one finds a host
 // that answers.
 func TestServedCommandIsKilledWithItsConnection(t *testing.T) {
-	needsProc(t)
 	h, s := served(t)
 	pid, ended := group(t, h, limit(t))
 	s.end()
@@ -206,7 +174,7 @@ func TestServedCommandIsKilledWithItsConnection(t *testing.T) {
 	if err := <-ended; err == nil || errors.As(err, &exit) {
 		t.Errorf("got %v, want an error that says that the end is not known", err)
 	}
-	waitForEnd(t, pid)
+	drivertest.AwaitEnd(t, testenv.Host{}, pid)
 	if _, err := h.Run(limit(t), lab.Cmd{Argv: []string{"true"}}); err != nil {
 		t.Errorf("after that: %v", err)
 	}
@@ -237,73 +205,28 @@ func TestServedPutIsCanceled(t *testing.T) {
 	}))
 }
 
+// The context is only about dialing.
 func TestServedDial(t *testing.T) {
 	h, _ := served(t)
-	l, err := net.Listen("tcp", "127.0.0.1:0")
-	testenv.Must(t, err)
-	got := make(chan string, 1)
-	go func() {
-		c, err := l.Accept()
-		if err != nil {
-			return
-		}
-		fmt.Fprint(c, "hello")
-		all, _ := io.ReadAll(c) // up to the other side's close
-		got <- string(all)
-		c.Close()
-	}()
+	l := testenv.Listen(t)
+	go func() { _ = proxy.Serve(l, proxy.Echo) }()
 	dialing, cancel := context.WithCancel(limit(t))
 	c, err := h.Dial(dialing, l.Addr().String())
 	testenv.Must(t, err)
-	cancel() // it was about dialing
-	if c.RemoteAddr().String() != l.Addr().String() {
-		t.Errorf("it leads to %s", c.RemoteAddr())
-	}
+	cancel()
+	_, err = io.WriteString(c, "hello")
+	testenv.Must(t, err)
 	said := make([]byte, 5)
 	if _, err := io.ReadFull(c, said); err != nil || string(said) != "hello" {
 		t.Errorf("heard %q, %v", said, err)
 	}
-	testenv.Must(t, c.SetReadDeadline(time.Now().Add(10*time.Millisecond)))
-	if _, err := c.Read(said); !errors.Is(err, os.ErrDeadlineExceeded) {
-		t.Errorf("deadline: %v", err)
-	}
-	big := strings.Repeat("x", 1<<20)
-	_, err = io.WriteString(c, big)
-	testenv.Must(t, err)
 	testenv.Must(t, c.Close())
-	if all := <-got; all != big {
-		t.Errorf("%d bytes of %d arrived before the close", len(all), len(big))
-	}
 
-	l.Close()
-	if _, err := h.Dial(limit(t), l.Addr().String()); !errors.Is(err, syscall.ECONNREFUSED) {
-		t.Errorf("a port without a listener: %v, want ECONNREFUSED", err)
-	}
 	if _, err := h.Dial(limit(t), "no port"); err == nil {
 		t.Error("no port: it was dialed")
 	}
-	over, end := context.WithCancel(context.Background())
-	end()
-	if _, err := h.Dial(over, l.Addr().String()); !errors.Is(err, context.Canceled) {
+	if _, err := h.Dial(dialing, l.Addr().String()); !errors.Is(err, context.Canceled) {
 		t.Errorf("a context that is over: %v", err)
-	}
-}
-
-// A connection whose other side ends says so.
-func TestServedDialEndsWithTheOtherSide(t *testing.T) {
-	h, _ := served(t)
-	l := testenv.Listen(t)
-	go func() {
-		if c, err := l.Accept(); err == nil {
-			fmt.Fprint(c, "bye")
-			c.Close()
-		}
-	}()
-	c, err := h.Dial(limit(t), l.Addr().String())
-	testenv.Must(t, err)
-	defer c.Close()
-	if all, err := io.ReadAll(c); err != nil || string(all) != "bye" {
-		t.Errorf("heard %q, %v", all, err)
 	}
 }
 
