@@ -5,15 +5,16 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
-	"net"
 	"os"
 	"os/exec"
 	"path/filepath"
+	"slices"
 	"strings"
 	"syscall"
 	"testing"
 	"time"
 
+	"github.com/etcdrill/etcdrill/fixtures/testenv"
 	"github.com/etcdrill/etcdrill/lab"
 	"github.com/etcdrill/etcdrill/lab/backup"
 	"github.com/etcdrill/etcdrill/lab/drill"
@@ -33,7 +34,6 @@ type theirs struct {
 // because they are none of the test's.
 func (s *site) systemctl(i int, state string, pid int, cmd *exec.Cmd) {
 	s.t.Helper()
-	dir := s.t.TempDir()
 	var env []string
 	for _, e := range cmd.Env {
 		if strings.HasPrefix(e, "ETCD_") {
@@ -42,14 +42,14 @@ func (s *site) systemctl(i int, state string, pid int, cmd *exec.Cmd) {
 	}
 	unit := fmt.Sprintf("Id=prod.service\nNames=prod.service\nLoadState=loaded\nActiveState=%s\nUnitFileState=enabled\nMainPID=%d\nExecMainStatus=0\nExecMainExitTimestamp=\nExecStart={ path=%s ; argv[]=%s ; ignore_errors=no }\nEnvironment=%s\nWorkingDirectory=%s\n",
 		state, pid, cmd.Path, strings.Join(cmd.Args, " "), strings.Join(env, " "), cmd.Dir)
-	must(s.t, os.WriteFile(filepath.Join(dir, "unit"), []byte(unit), 0o644))
-	text := "#!/bin/sh\ncase \"$*\" in\nshow*prod.service*) cat " + dir + "/unit ;;\nshow*) echo LoadState=not-found; echo MainPID=0 ;;\nesac\n"
-	must(s.t, os.WriteFile(filepath.Join(dir, "systemctl"), []byte(text), 0o755))
+	s.servers[i].fake("systemctl", `case "$*" in
+show*prod.service*) cat `+testenv.TempFile(s.t, "unit", unit)+` ;;
+show*) echo LoadState=not-found; echo MainPID=0 ;;
+esac`)
 	grep, err := exec.LookPath("grep")
 	must(s.t, err)
-	text = fmt.Sprintf("#!/bin/sh\n[ \"$1\" = -slE ] || exec %s \"$@\"\n[ ! -e /proc/%d/comm ] || echo /proc/%[2]d/comm\n", grep, pid)
-	must(s.t, os.WriteFile(filepath.Join(dir, "grep"), []byte(text), 0o755))
-	s.servers[i].Setenv("PATH=" + dir + ":" + os.Getenv("PATH"))
+	s.servers[i].fake("grep", fmt.Sprintf(`[ "$1" = -slE ] || exec %s "$@"
+[ ! -e /proc/%d/comm ] || echo /proc/%[2]d/comm`, grep, pid))
 }
 
 func newTheirs(t *testing.T, members int, pki *pki.PKI) *theirs {
@@ -68,26 +68,16 @@ func newTheirs(t *testing.T, members int, pki *pki.PKI) *theirs {
 	for name, data := range map[string][]byte{"ca.crt": pki.CA(), "server.crt": pair.Cert, "server.key": pair.Key} {
 		must(t, os.WriteFile(filepath.Join(dir, name), data, 0o600))
 	}
-	ports := func() (all []int) { // let go right before they are used
-		for range 3 {
-			l, err := net.Listen("tcp", "127.0.0.1:0")
-			must(t, err)
-			defer l.Close()
-			all = append(all, l.Addr().(*net.TCPAddr).Port)
-		}
-		return all
-	}
 	var all []string
-	at := make([][]int, members)
+	at := slices.Collect(slices.Chunk(testenv.FreeAddresses(t, 3*members), 3))
 	for i := range members {
-		at[i] = ports()
-		all = append(all, fmt.Sprintf("infra%d=http://127.0.0.1:%d", i, at[i][1]))
+		all = append(all, fmt.Sprintf("infra%d=http://%s", i, at[i][1]))
 	}
 	for i := range members {
 		told := [][2]string{
 			{"name", fmt.Sprintf("infra%d", i)}, {"data-dir", filepath.Join(dir, fmt.Sprintf("data%d", i))},
-			{"listen-client-urls", fmt.Sprintf("https://127.0.0.1:%d", at[i][0])}, {"advertise-client-urls", fmt.Sprintf("https://127.0.0.1:%d", at[i][0])},
-			{"listen-peer-urls", fmt.Sprintf("http://127.0.0.1:%d", at[i][1])}, {"initial-advertise-peer-urls", fmt.Sprintf("http://127.0.0.1:%d", at[i][1])},
+			{"listen-client-urls", "https://" + at[i][0]}, {"advertise-client-urls", "https://" + at[i][0]},
+			{"listen-peer-urls", "http://" + at[i][1]}, {"initial-advertise-peer-urls", "http://" + at[i][1]},
 			{"initial-cluster", strings.Join(all, ",")}, {"initial-cluster-token", t.Name()},
 			{"cert-file", "server.crt"}, {"key-file", "server.key"}, {"trusted-ca-file", "ca.crt"}, {"client-cert-auth", "true"},
 		}
@@ -95,7 +85,7 @@ func newTheirs(t *testing.T, members int, pki *pki.PKI) *theirs {
 		cmd.Dir, cmd.Env = dir, os.Environ()
 		switch i % 3 {
 		case 0: // its URL for clients speaks only gRPC
-			for _, kv := range append(told, [2]string{"listen-client-http-urls", fmt.Sprintf("http://127.0.0.1:%d", at[i][2])}) {
+			for _, kv := range append(told, [2]string{"listen-client-http-urls", "http://" + at[i][2]}) {
 				cmd.Args = append(cmd.Args, "--"+kv[0]+"="+kv[1])
 			}
 		case 1:
@@ -224,17 +214,9 @@ func TestAdoptRefusals(t *testing.T) {
 	d := s.s.driver()
 	adopt(t, d, "look", adopting())
 	must(t, d.Down(limit(t), "look"))
-	refuse := func(name string, spec lab.Spec, says ...string) {
+	refuse := func(name string, spec lab.Spec, says string, more ...string) {
 		t.Helper()
-		_, err := d.Up(limit(t), "x", spec)
-		for _, want := range says {
-			if err == nil || !strings.Contains(err.Error(), want) {
-				t.Errorf("%s: got %v, want it to say %q", name, err, want)
-			}
-		}
-		if got := s.s.labs(); got != "[] []" {
-			t.Errorf("%s: left: %s", name, got)
-		}
+		s.s.refuse(name, d, "x", spec, says, more...)
 	}
 	refuse("no such host", adopting(func(a *lab.Adopt) { a.Hosts = []string{"vm1", "vm9"} }), `no host "vm9"`)
 	refuse("a host twice", adopting(func(a *lab.Adopt) { a.Hosts = []string{"vm1", "vm1"} }), "vm1 is given twice")

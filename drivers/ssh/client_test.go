@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"github.com/etcdrill/etcdrill/drivers/drivertest"
+	"github.com/etcdrill/etcdrill/fixtures/ruletest"
 	"github.com/etcdrill/etcdrill/fixtures/testenv"
 	"github.com/etcdrill/etcdrill/lab"
 )
@@ -57,12 +58,10 @@ func testLost(t *testing.T, h *Host, cut func()) {
 }
 
 func TestSilentServer(t *testing.T) {
-	file := filepath.Join(t.TempDir(), "id")
-	key, _ := newKeyFile(t, file, "")
-	s := newServer(t, key.PublicKey())
+	s := newServer(t)
 	n := newNetwork(false)
 	n.every, n.within = 20*time.Millisecond, time.Second
-	h := hostAt(t, s.login(file), n, SudoNo)
+	h := hostAt(t, s.login(), n, SudoNo)
 	run(t, h, "true")
 	s.Frozen.Store(true)
 	_, err := h.Run(limit(t), lab.Cmd{Argv: []string{"true"}})
@@ -122,20 +121,16 @@ func TestSilentServer(t *testing.T) {
 }
 
 func TestNobodyThere(t *testing.T) {
-	file := filepath.Join(t.TempDir(), "id")
-	key, _ := newKeyFile(t, file, "")
-	s := newServer(t, key.PublicKey())
+	s := newServer(t)
 	s.Stop()
-	h := hostAt(t, s.login(file), newNetwork(false), SudoNo)
+	h := hostAt(t, s.login(), newNetwork(false), SudoNo)
 	if err := h.Connect(limit(t)); err == nil || !strings.Contains(err.Error(), "refused") || !strings.Contains(err.Error(), "m1 (vm-a): root@127.0.0.1:") {
 		t.Errorf("got %v", err)
 	}
 
 	// A silent server is given up after a while, and sooner when the caller's context ends.
-	mute, err := net.Listen("tcp", "127.0.0.1:0")
-	must(t, err)
-	defer mute.Close()
-	l := s.login(file)
+	mute := testenv.Listen(t)
+	l := s.login()
 	l.Port = mute.Addr().(*net.TCPAddr).Port
 	n := newNetwork(false)
 	n.hop = 200 * time.Millisecond
@@ -154,9 +149,7 @@ func TestNobodyThere(t *testing.T) {
 	}
 
 	// A login in the making ends with the power of the host.
-	another, err := net.Listen("tcp", "127.0.0.1:0")
-	must(t, err)
-	defer another.Close()
+	another := testenv.Listen(t)
 	l.Port = another.Addr().(*net.TCPAddr).Port
 	h = hostAt(t, l, newNetwork(false), SudoNo)
 	ended := make(chan error)
@@ -180,19 +173,15 @@ func TestLoginIsSharedAndMadeAgain(t *testing.T) {
 }
 
 func TestServerWithoutCommands(t *testing.T) {
-	file := filepath.Join(t.TempDir(), "id")
-	key, _ := newKeyFile(t, file, "")
-	s := newServer(t, key.PublicKey(), func(s *server) { s.NoExec = true })
-	h := hostAt(t, s.login(file), newNetwork(false), SudoAuto)
+	s := newServer(t, func(s *server) { s.NoExec = true })
+	h := hostAt(t, s.login(), newNetwork(false), SudoAuto)
 	if err := h.Connect(limit(t)); err == nil || !strings.Contains(err.Error(), "commands do not") {
 		t.Errorf("got %v", err)
 	}
 }
 
 func TestJumps(t *testing.T) {
-	file := filepath.Join(t.TempDir(), "id")
-	key, _ := newKeyFile(t, file, "")
-	first, second, last := newServer(t, key.PublicKey(), func(s *server) { s.NoExec = true }), newServer(t, key.PublicKey()), newServer(t, key.PublicKey())
+	first, second, last := newServer(t, func(s *server) { s.NoExec = true }), newServer(t), newServer(t)
 	n := newNetwork(false)
 	// Only the first one can be reached from here.
 	n.dial = func(ctx context.Context, _, addr string) (net.Conn, error) {
@@ -202,14 +191,14 @@ func TestJumps(t *testing.T) {
 		var d net.Dialer
 		return d.DialContext(ctx, "tcp", addr)
 	}
-	l := last.login(file)
-	l.Jump = []Login{first.login(file), second.login(file)}
+	l := last.login()
+	l.Jump = []Login{first.login(), second.login()}
 	h := hostAt(t, l, n, SudoNo)
 	if got := run(t, h, "echo", "far"); got != "far\n" {
 		t.Errorf("got %q", got)
 	}
 	// Another host behind the same jump hosts uses the same connections.
-	l2 := second.login(file)
+	l2 := second.login()
 	l2.Jump = l.Jump[:1]
 	other := hostAt(t, l2, n, SudoNo)
 	run(t, other, "true")
@@ -230,29 +219,18 @@ func TestJumps(t *testing.T) {
 		t.Errorf("got %v", err)
 	}
 
-	shut := newServer(t, key.PublicKey(), func(s *server) { s.NoDial = true })
-	l.Jump = []Login{shut.login(file)}
+	shut := newServer(t, func(s *server) { s.NoDial = true })
+	l.Jump = []Login{shut.login()}
 	if err := hostAt(t, l, newNetwork(false), SudoNo).Connect(limit(t)); err == nil || !strings.Contains(err.Error(), "AllowTcpForwarding") {
 		t.Errorf("got %v", err)
 	}
 }
 
-// fakeSudo makes a directory for PATH with a sudo that does what the script
-// says.
-func fakeSudo(t *testing.T, script string) func(*server) {
-	t.Helper()
-	dir := t.TempDir()
-	must(t, os.WriteFile(filepath.Join(dir, "sudo"), []byte("#!/bin/sh\n"+script), 0o755))
-	return func(s *server) { s.Env = append(s.Env, "PATH="+dir+":"+os.Getenv("PATH")) }
-}
-
 func TestHangingSudoIsNotBlamedOnSudoers(t *testing.T) {
-	file := filepath.Join(t.TempDir(), "id")
-	key, _ := newKeyFile(t, file, "")
-	s := newServer(t, key.PublicKey(), fakeSudo(t, "while echo; do sleep 0.1; done"))
+	s := newServer(t, faking("sudo", "while echo; do sleep 0.1; done"))
 	n := newNetwork(false)
 	for n.hop = 500 * time.Millisecond; ; n.hop *= 2 { // until the steps before sudo have had enough time
-		said := fmt.Sprint(hostAt(t, s.login(file), n, SudoYes).Connect(limit(t)))
+		said := fmt.Sprint(hostAt(t, s.login(), n, SudoYes).Connect(limit(t)))
 		if strings.Contains(said, "/etc/hosts") {
 			return
 		}
@@ -263,35 +241,23 @@ func TestHangingSudoIsNotBlamedOnSudoers(t *testing.T) {
 }
 
 func TestSudo(t *testing.T) {
-	file := filepath.Join(t.TempDir(), "id")
-	key, _ := newKeyFile(t, file, "")
-	works := fakeSudo(t, `[ "$1" = -n ] || exit 9
+	works := faking("sudo", `[ "$1" = -n ] || exit 9
 shift
 while [ "${1#-}" != "$1" ]; do shift; done
 SUDO=1 exec "$@"
 `)
-	asks := fakeSudo(t, "echo 'sudo: a password is required' >&2\nexit 1\n")
-	user := fakeSudo(t, "SUDO=1 exec \"$4\"\n") // not called
+	asks := faking("sudo", "echo 'sudo: a password is required' >&2\nexit 1\n")
+	user := faking("sudo", "SUDO=1 exec \"$4\"\n") // not called
 	says := func(sudo Sudo, change ...func(*server)) (string, error) {
-		s := newServer(t, key.PublicKey(), change...)
-		h := hostAt(t, s.login(file), newNetwork(false), sudo)
+		s := newServer(t, change...)
+		h := hostAt(t, s.login(), newNetwork(false), sudo)
 		out, err := h.Run(limit(t), lab.Cmd{Argv: []string{"sh", "-c", `printf "$SUDO"`}})
 		if err == nil {
 			err = lab.WriteFile(limit(t), h, "file", 0o600, nil)
 		}
 		return string(out.Stdout), err
 	}
-	notRoot := func(s *server) { // with an id that says so
-		dir := t.TempDir()
-		must(t, os.WriteFile(filepath.Join(dir, "id"), []byte("#!/bin/sh\necho 1000\n"), 0o755))
-		path := os.Getenv("PATH")
-		for _, e := range s.Env {
-			if p, ok := strings.CutPrefix(e, "PATH="); ok {
-				path = p
-			}
-		}
-		s.Env = append(s.Env, "PATH="+dir+":"+path)
-	}
+	notRoot := faking("id", "echo 1000")
 	if got, err := says(SudoYes, works); got != "1" || err != nil {
 		t.Errorf("asked for: %q, %v", got, err)
 	}
@@ -309,12 +275,6 @@ SUDO=1 exec "$@"
 			t.Errorf("root: %q, %v", got, err)
 		}
 	}
-	noisy := fakeSudo(t, "")
-	if _, err := says(SudoAuto, noisy, func(s *server) {
-		dir := t.TempDir()
-		must(t, os.WriteFile(filepath.Join(dir, "id"), []byte("#!/bin/sh\necho Welcome; echo 0\n"), 0o755))
-		s.Env = append(s.Env, "PATH="+dir+":"+os.Getenv("PATH"))
-	}); err == nil || !strings.Contains(err.Error(), "Welcome") || !strings.Contains(err.Error(), "startup file") {
-		t.Errorf("a shell that talks: %v", err)
-	}
+	_, err := says(SudoAuto, faking("sudo", ""), faking("id", "echo Welcome; echo 0"))
+	ruletest.Phrases(t)("a shell that talks", err, "Welcome", "startup file")
 }

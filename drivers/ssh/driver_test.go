@@ -15,6 +15,8 @@ import (
 
 	"github.com/etcdrill/etcdrill/drivers/lifecycle"
 	"github.com/etcdrill/etcdrill/drivers/linux"
+	"github.com/etcdrill/etcdrill/fixtures/ruletest"
+	"github.com/etcdrill/etcdrill/fixtures/testenv"
 	"github.com/etcdrill/etcdrill/lab"
 	"github.com/etcdrill/etcdrill/lab/process"
 )
@@ -39,18 +41,13 @@ func newSite(t *testing.T, hosts ...string) *site {
 	needThisMachine(t)
 	dir := t.TempDir()
 	s := &site{t: t, file: filepath.Join(dir, "hosts.yaml"), prefix: filepath.Join(dir, "labs"), root: filepath.Join(dir, "home")}
-	id := filepath.Join(dir, "id")
-	key, _ := newKeyFile(t, id, "")
-	known := ""
-	text := "defaults: {user: root, identity: id, known-hosts: known}\nhosts:\n"
+	text := "defaults: {user: root}\nhosts:\n"
 	for i, more := range hosts {
-		srv := newServer(t, key.PublicKey())
-		s.servers = append(s.servers, srv)
-		line, _ := os.ReadFile(srv.login(id).KnownHosts[0])
-		known += string(line)
-		text += fmt.Sprintf("  - {name: vm%d, address: 127.0.0.1, port: %d, internal: 10.0.0.%d%s}\n", i+1, srv.login(id).Port, i+1, more)
+		s.servers = append(s.servers, newServer(t))
+		l := s.servers[i].login()
+		text += fmt.Sprintf("  - {name: vm%d, address: 127.0.0.1, port: %d, identity: %q, known-hosts: %q, internal: 10.0.0.%[1]d%[5]s}\n",
+			i+1, l.Port, l.Identity[0], l.KnownHosts[0], more)
 	}
-	must(t, os.WriteFile(filepath.Join(dir, "known"), []byte(known), 0o600))
 	must(t, os.WriteFile(s.file, []byte(text), 0o600))
 	return s
 }
@@ -113,23 +110,22 @@ func (s *site) labs() string {
 	return fmt.Sprint(entries, local)
 }
 
+// refuse expects that a lab is not made, and that nothing is left of the attempt.
+func (s *site) refuse(name string, d *Driver, id string, spec lab.Spec, says string, more ...string) {
+	s.t.Helper()
+	_, err := d.Up(limit(s.t), id, spec)
+	ruletest.Phrases(s.t)(name, err, says, more...)
+	if got := s.labs(); got != "[] []" {
+		s.t.Errorf("%s: left: %s", name, got)
+	}
+}
+
 // TestUpRefusals: what cannot be says which host and why, and touches nothing.
 func TestUpRefusals(t *testing.T) {
 	s := newSite(t, "", "", "")
 	d := s.driver()
 	ctx := limit(t)
-	refuse := func(name string, d *Driver, id string, sp lab.Spec, says ...string) {
-		t.Helper()
-		_, err := d.Up(ctx, id, sp)
-		for _, want := range says {
-			if err == nil || !strings.Contains(err.Error(), want) {
-				t.Errorf("%s: got %v, want it to say %q", name, err, want)
-			}
-		}
-		if got := s.labs(); got != "[] []" {
-			t.Errorf("%s: left: %s", name, got)
-		}
-	}
+	refuse := s.refuse
 	refuse("too few", d, "x", spec(4), s.file+" has 3 hosts, and 4 are needed")
 	refuse("bad id", d, "../x", spec(1), "../x")
 	refuse("bad spec", d, "x", spec(0), "members")
@@ -157,9 +153,7 @@ func TestUpRefusals(t *testing.T) {
 	dir := t.TempDir()
 	sleep, err := exec.LookPath("sleep")
 	must(t, err)
-	text, err := os.ReadFile(sleep)
-	must(t, err)
-	must(t, os.WriteFile(filepath.Join(dir, "etcd"), text, 0o755))
+	must(t, os.WriteFile(filepath.Join(dir, "etcd"), testenv.ReadFile(t, sleep), 0o755))
 	cmd := exec.Command(filepath.Join(dir, "etcd"), "600")
 	must(t, cmd.Start())
 	refuse("it runs an etcd", d, "x", spec(1), "m1 (vm1): it runs an etcd", fmt.Sprint(cmd.Process.Pid), "stays away")
@@ -418,7 +412,7 @@ func TestWarnings(t *testing.T) {
 	if w, err := d.Warnings(limit(t)); err != nil || len(w) > 0 {
 		t.Errorf("one machine and its clock: %q, %v", w, err)
 	}
-	s.servers[1].Setenv("PATH=" + fakeDate(t, "1000000000.5") + ":" + os.Getenv("PATH"))
+	s.servers[1].fake("date", "echo 1000000000.5")
 	w, err := s.driver().Warnings(limit(t))
 	if err == nil || !strings.Contains(err.Error(), "vm2: its clock is ") || !strings.Contains(err.Error(), "not yet valid") || len(w) != 1 || !strings.Contains(w[0], "vm1 ") || !strings.Contains(w[0], "vm2 -") || !strings.Contains(w[0], "timedatectl") {
 		t.Errorf("another clock: %q, %v", w, err)
@@ -428,12 +422,4 @@ func TestWarnings(t *testing.T) {
 	if err == nil || !strings.Contains(err.Error(), "vm1") || len(w) != 1 {
 		t.Errorf("one does not answer: %q, %v", w, err)
 	}
-}
-
-// fakeDate is a directory with a date that says what it was told.
-func fakeDate(t *testing.T, says string) string {
-	t.Helper()
-	dir := t.TempDir()
-	must(t, os.WriteFile(filepath.Join(dir, "date"), []byte("#!/bin/sh\necho "+says+"\n"), 0o755))
-	return dir
 }

@@ -121,11 +121,7 @@ func testDiskFull(t *testing.T, h *Host, _ *server) {
 		"put":    lab.WriteFile(ctx, h, "file", 0o600, make([]byte, 4<<20)),
 		"upload": lab.UploadFile(ctx, h, "file", 0o755, binary),
 	} {
-		for _, says := range []string{"m1 (vm-a): put " + filepath.Join(h.Dir(), "file"), "o space left on device"} {
-			if err == nil || !strings.Contains(err.Error(), says) {
-				t.Errorf("%s: got %v, want it to say %q", what, err, says)
-			}
-		}
+		ruletest.Phrases(t)(what, err, "m1 (vm-a): put "+filepath.Join(h.Dir(), "file"), "o space left on device")
 	}
 	left(t, h, ".", "file")
 	if data, err := lab.ReadFile(ctx, h, "file"); err != nil || string(data) != "old" {

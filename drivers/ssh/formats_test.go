@@ -13,15 +13,14 @@ import (
 	"testing"
 	"unicode/utf16"
 
+	"github.com/etcdrill/etcdrill/fixtures/testenv"
 	"github.com/etcdrill/etcdrill/lab/drill"
 )
 
 // inventoryOf reads an inventory from a file of its own, whose name says nothing about its form.
 func inventoryOf(t *testing.T, text string) (*Inventory, error) {
 	t.Helper()
-	file := filepath.Join(t.TempDir(), "machines")
-	must(t, os.WriteFile(file, []byte(text), 0o600))
-	return ReadInventory(file)
+	return ReadInventory(testenv.TempFile(t, "machines", text))
 }
 
 // describe is what matters of the hosts, a line each.

@@ -29,10 +29,8 @@ func limit(t testing.TB) context.Context { return testenv.Within(t, patience) }
 // newHost connects to a server of its own, with a directory of its own.
 func startHost(t testing.TB, change ...func(*server)) (*Host, *server) {
 	t.Helper()
-	file := filepath.Join(t.TempDir(), "id")
-	key, _ := newKeyFile(t, file, "")
-	s := newServer(t, key.PublicKey(), change...)
-	return hostAt(t, s.login(file), newNetwork(false), SudoNo), s
+	s := newServer(t, change...)
+	return hostAt(t, s.login(), newNetwork(false), SudoNo), s
 }
 
 // hostAt is a host with a lab, which this test's executable serves.

@@ -10,6 +10,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/etcdrill/etcdrill/fixtures/testenv"
 	"github.com/etcdrill/etcdrill/lab/drill"
 )
 
@@ -218,9 +219,7 @@ func needSSH(t *testing.T) {
 // aliasesIn reads a configuration with the text.
 func aliasesIn(t *testing.T, text string) *aliases {
 	t.Helper()
-	config := filepath.Join(t.TempDir(), "config")
-	must(t, os.WriteFile(config, []byte(text), 0o600))
-	return newAliases(config)
+	return newAliases(testenv.TempFile(t, "config", text))
 }
 
 func TestAliases(t *testing.T) {
@@ -229,8 +228,7 @@ func TestAliases(t *testing.T) {
 	home := u.HomeDir // ssh does not look at $HOME
 	t.Setenv("HOME", home)
 	t.Setenv("KEYS", "/keys")
-	more := filepath.Join(t.TempDir(), "more.conf")
-	must(t, os.WriteFile(more, []byte("Host inc\n  HostName 10.0.0.2\n  User included\n"), 0o600))
+	more := testenv.TempFile(t, "more.conf", "Host inc\n  HostName 10.0.0.2\n  User included\n")
 	text := `
 Include ` + more + `
 Host plain short
@@ -324,8 +322,7 @@ Match all
 // TestAliasesAsSSH: an alias means what ssh takes it for. Without ssh, a line that
 // etcdrill can't read is an error, never another address.
 func TestAliasesAsSSH(t *testing.T) {
-	more := filepath.Join(t.TempDir(), "more.conf")
-	must(t, os.WriteFile(more, []byte("Match host far,near\n  Port 2200\n"), 0o600))
+	more := testenv.TempFile(t, "more.conf", "Match host far,near\n  Port 2200\n")
 	for name, c := range map[string]struct {
 		config string
 		line   string // that needs ssh

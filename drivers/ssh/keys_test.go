@@ -15,32 +15,27 @@ import (
 	"golang.org/x/crypto/ssh/agent"
 	"golang.org/x/crypto/ssh/knownhosts"
 
+	"github.com/etcdrill/etcdrill/drivers/internal/proxy"
+	"github.com/etcdrill/etcdrill/fixtures/ruletest"
+	"github.com/etcdrill/etcdrill/fixtures/testenv"
 	"github.com/etcdrill/etcdrill/lab"
 )
 
 func TestHostKeys(t *testing.T) {
 	dir := t.TempDir()
-	file := filepath.Join(dir, "id")
-	key, _ := newKeyFile(t, file, "")
-	s := newServer(t, key.PublicKey())
+	s := newServer(t)
 	addr, shown := s.Addr().String(), ssh.FingerprintSHA256(s.Key.PublicKey())
 	other := newKey(t)
 	connect := func(acceptNew bool, known string) error {
 		t.Helper()
-		l := s.login(file)
+		l := s.login()
 		l.KnownHosts = []string{known}
 		return hostAt(t, l, newNetwork(acceptNew), SudoNo).Connect(limit(t))
-	}
-	write := func(name, text string) string {
-		t.Helper()
-		f := filepath.Join(dir, name)
-		must(t, os.WriteFile(f, []byte(text), 0o600))
-		return f
 	}
 	line := func(k ssh.Signer) string { return knownhosts.Line([]string{addr}, k.PublicKey()) }
 
 	t.Run("unknown", func(t *testing.T) {
-		for _, f := range []string{filepath.Join(dir, "none"), write("empty", "")} {
+		for _, f := range []string{filepath.Join(dir, "none"), testenv.TempFile(t, "empty", "")} {
 			err := connect(false, f)
 			var k *HostKeyError
 			if !errors.As(err, &k) || k.Changed || !strings.Contains(err.Error(), shown) || !strings.Contains(err.Error(), addr) || !strings.Contains(err.Error(), "--accept-new-host-keys") {
@@ -52,7 +47,7 @@ func TestHostKeys(t *testing.T) {
 		}
 	})
 	t.Run("changed", func(t *testing.T) {
-		f := write("changed", "# mine\n\n"+line(other)+"\n")
+		f := testenv.TempFile(t, "changed", "# mine\n\n"+line(other)+"\n")
 		before, _ := os.ReadFile(f)
 		for _, acceptNew := range []bool{false, true} {
 			err := connect(acceptNew, f)
@@ -72,7 +67,7 @@ func TestHostKeys(t *testing.T) {
 		if err != nil {
 			rsa = "ecdsa-sha2-nistp256 AAAAE2VjZHNhLXNoYTItbmlzdHAyNTYAAAAIbmlzdHAyNTYAAABBBEmKSENjQEezOmxkZMy7opKgwFB9nkt5YRrYMjNuG5N87uRgg6CLrbo5wAdT/y6v0mKV0U2w0WZ2YB/++Tpockg="
 		}
-		f := write("kind", "# mine\n"+knownhosts.Normalize(addr)+" "+rsa+"\n")
+		f := testenv.TempFile(t, "kind", "# mine\n"+knownhosts.Normalize(addr)+" "+rsa+"\n")
 		err = connect(true, f)
 		var k *HostKeyError
 		if !errors.As(err, &k) || !k.Changed || !strings.Contains(err.Error(), "CHANGED") || !strings.Contains(err.Error(), f+":2") {
@@ -80,7 +75,7 @@ func TestHostKeys(t *testing.T) {
 		}
 	})
 	t.Run("revoked", func(t *testing.T) {
-		f := write("revoked", "@revoked * "+strings.SplitN(line(s.Key), " ", 2)[1]+"\n")
+		f := testenv.TempFile(t, "revoked", "@revoked * "+strings.SplitN(line(s.Key), " ", 2)[1]+"\n")
 		err := connect(true, f)
 		var k *HostKeyError
 		if !errors.As(err, &k) || !k.Changed || !strings.Contains(err.Error(), f+":1") {
@@ -88,7 +83,7 @@ func TestHostKeys(t *testing.T) {
 		}
 	})
 	t.Run("one of several", func(t *testing.T) {
-		must(t, connect(false, write("several", line(other)+"\n"+line(s.Key)+"\n")))
+		must(t, connect(false, testenv.TempFile(t, "several", line(other)+"\n"+line(s.Key)+"\n")))
 	})
 	t.Run("accepted", func(t *testing.T) {
 		f := filepath.Join(dir, "new", "known_hosts")
@@ -103,14 +98,14 @@ func TestHostKeys(t *testing.T) {
 		if info, _ := os.Stat(f); info.Mode().Perm() != 0o600 {
 			t.Errorf("mode %v", info.Mode())
 		}
-		f = write("no newline", "# the end")
+		f = testenv.TempFile(t, "no newline", "# the end")
 		must(t, connect(true, f))
 		if text, _ := os.ReadFile(f); string(text) != "# the end\n"+line(s.Key)+"\n" {
 			t.Errorf("written: %q", text)
 		}
 	})
 	t.Run("unreadable", func(t *testing.T) {
-		f := write("broken", "\nhost ssh-ed25519 not-base64\n")
+		f := testenv.TempFile(t, "broken", "\nhost ssh-ed25519 not-base64\n")
 		if err := connect(true, f); err == nil || !strings.Contains(err.Error(), f) || !strings.Contains(err.Error(), "line 2") {
 			t.Errorf("got %v", err)
 		}
@@ -133,15 +128,7 @@ func newAgent(t *testing.T, keys ...any) string {
 		l.Close()
 		os.RemoveAll(dir)
 	})
-	go func() {
-		for {
-			c, err := l.Accept()
-			if err != nil {
-				return
-			}
-			go agent.ServeAgent(ring, c)
-		}
-	}()
+	go func() { _ = proxy.Serve(l, func(c net.Conn) { _ = agent.ServeAgent(ring, c) }) }()
 	return socket
 }
 
@@ -156,10 +143,11 @@ func TestKeys(t *testing.T) {
 	must(t, os.WriteFile(public, ssh.MarshalAuthorizedKey(key.PublicKey()), 0o600))
 	_, otherPrivate := newKeyFile(t, "", "")
 
-	forKey, forLocked := newServer(t, key.PublicKey()), newServer(t, lockedKey.PublicKey())
+	forKey := newServer(t, func(s *server) { s.Allowed = key.PublicKey() })
+	forLocked := newServer(t, func(s *server) { s.Allowed = lockedKey.PublicKey() })
 	connect := func(s *server, change func(*Login)) error {
 		t.Helper()
-		l := s.login(file)
+		l := s.login()
 		l.Identity = nil
 		change(&l)
 		return hostAt(t, l, newNetwork(false), SudoNo).Connect(limit(t))
@@ -192,11 +180,7 @@ func TestKeys(t *testing.T) {
 				must(t, err)
 				return
 			}
-			for _, s := range append(c.says, "m1 (vm-a)") {
-				if err == nil || !strings.Contains(err.Error(), s) {
-					t.Errorf("got %v, want it to say %q", err, s)
-				}
-			}
+			ruletest.Phrases(t)("the refusal", err, "m1 (vm-a)", c.says...)
 		})
 	}
 
@@ -211,13 +195,11 @@ func TestKeys(t *testing.T) {
 // gets no command. The error says what to do, and the drill is stopped. Other
 // hosts of the lab still work.
 func TestHostKeyChangesInMidDrill(t *testing.T) {
-	file := filepath.Join(t.TempDir(), "id")
-	key, _ := newKeyFile(t, file, "")
-	s, jump, good := newServer(t, key.PublicKey()), newServer(t, key.PublicKey()), newServer(t, key.PublicKey())
+	s, jump, good := newServer(t), newServer(t), newServer(t)
 	n := newNetwork(true)
-	direct, other := hostAt(t, s.login(file), n, SudoNo), hostAt(t, good.login(file), n, SudoNo)
-	far := good.login(file)
-	far.Jump = []Login{jump.login(file)}
+	direct, other := hostAt(t, s.login(), n, SudoNo), hostAt(t, good.login(), n, SudoNo)
+	far := good.login()
+	far.Jump = []Login{jump.login()}
 	behind := hostAt(t, far, n, SudoNo)
 	for _, c := range []struct {
 		name   string
@@ -252,11 +234,8 @@ func TestHostKeyChangesInMidDrill(t *testing.T) {
 			must(t, err)
 			_, err = c.host.Run(limit(t), lab.Cmd{Argv: []string{"touch", file}})
 			for _, err := range []error{err, <-halted} {
-				for _, says := range []string{"m1 (vm-a): ", "CHANGED", c.known + ":1", "ssh-keygen -f " + c.known + " -R", c.server.Addr().String()} {
-					if err == nil || !strings.Contains(err.Error(), says) {
-						t.Errorf("got %v, want it to say %q", err, says)
-					}
-				}
+				ruletest.Phrases(t)("the refusal", err, "m1 (vm-a): ", "CHANGED", c.known+":1", "ssh-keygen -f "+c.known+" -R",
+					c.server.Addr().String())
 			}
 			if _, err := os.Stat(file); err == nil {
 				t.Error("a command ran")

@@ -19,25 +19,14 @@ const inventory = "ETCDRILL_TEST_INVENTORY"
 
 // The hosts run the binary that users run: that of the tests is not static.
 func newDriver() lab.Driver {
-	return ssh.New(ssh.Options{Root: os.Getenv("ETCDRILL_SSH_TEST"), Binary: os.Getenv("ETCDRILL_BINARY"), Inventory: os.Getenv(inventory), Drill: "test"})
+	return ssh.New(ssh.Options{Binary: os.Getenv("ETCDRILL_BINARY"), Inventory: os.Getenv(inventory), Drill: "test"})
 }
 
-// TestMain gives all tests, and the processes they start, a root of their own.
 func TestMain(m *testing.M) {
 	if handled, code := tools.Main(os.Args); handled {
 		os.Exit(code)
 	}
-	if os.Getenv("ETCDRILL_SSH_TEST") != "" { // one of those processes
-		os.Exit(drivertest.Main(m, newDriver))
-	}
-	home, err := os.MkdirTemp("", "etcdrill-ssh-test-")
-	if err != nil {
-		panic(err)
-	}
-	os.Setenv("ETCDRILL_SSH_TEST", home)
-	code := drivertest.Main(m, newDriver)
-	os.RemoveAll(home)
-	os.Exit(code)
+	os.Exit(drivertest.Main(m, newDriver))
 }
 
 // needsMachines skips a test where there is nothing to try it on.

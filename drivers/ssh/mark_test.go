@@ -11,17 +11,14 @@ import (
 )
 
 func TestMark(t *testing.T) {
-	needThisMachine(t)
-	if _, err := os.Stat(MarkFile); err == nil {
-		lacking(t, "unmarked", "this machine is marked; the test would take that away")
-	}
+	mark(t)
+	must(t, os.Remove(MarkFile))
 	h, _ := startHost(t)
 	ctx := limit(t)
 	_, err := h.Marked(ctx)
 	if !errors.Is(err, ErrUnmarked) || !strings.Contains(err.Error(), "etcdrill host mark vm-a --inventory inventory.yaml") || !strings.HasPrefix(err.Error(), "m1 (vm-a)") {
 		t.Errorf("got %v", err)
 	}
-	defer os.Remove(MarkFile)
 	must(t, h.Mark(ctx, "somebody@somewhere"))
 	if text, err := h.Marked(ctx); err != nil || !strings.Contains(text, "somebody@somewhere") || !strings.Contains(text, "Z.") {
 		t.Errorf("%q, %v", text, err)

@@ -10,12 +10,15 @@ import (
 	"golang.org/x/crypto/ssh"
 
 	"github.com/etcdrill/etcdrill/drivers/ssh/sshtest"
+	"github.com/etcdrill/etcdrill/fixtures/testenv"
 )
 
 // server is an ssh server in this process that ends with its test.
 type server struct {
 	*sshtest.Server
-	t testing.TB
+	t        testing.TB
+	identity string // file with the key that it accepts
+	bin      string // comes first in the PATH of its commands
 }
 
 func needLinux(t testing.TB) {
@@ -26,10 +29,12 @@ func needLinux(t testing.TB) {
 }
 
 // newServer starts a server that accepts one key.
-func newServer(t testing.TB, allowed ssh.PublicKey, change ...func(*server)) *server {
+func newServer(t testing.TB, change ...func(*server)) *server {
 	t.Helper()
 	needLinux(t)
-	s := &server{&sshtest.Server{Key: newKey(t), Allowed: allowed}, t}
+	s := &server{t: t, identity: filepath.Join(t.TempDir(), "id"), bin: t.TempDir()}
+	key, _ := newKeyFile(t, s.identity, "")
+	s.Server = &sshtest.Server{Key: newKey(t), Allowed: key.PublicKey(), Env: []string{"PATH=" + s.bin + ":" + os.Getenv("PATH")}}
 	for _, c := range change {
 		c(s)
 	}
@@ -59,13 +64,20 @@ func newKeyFile(t testing.TB, file, passphrase string) (ssh.Signer, ed25519.Priv
 	return s, private
 }
 
-// login is how to log in there with the key in file. The host is known.
-func (s *server) login(identity string) Login {
+// fake replaces a command of the server with a script.
+func (s *server) fake(name, script string) {
 	s.t.Helper()
-	known := filepath.Join(s.t.TempDir(), "known_hosts")
-	must(s.t, os.WriteFile(known, []byte(sshtest.KnownHost(s.Addr().String(), s.Key.PublicKey())), 0o600))
+	must(s.t, os.WriteFile(filepath.Join(s.bin, name), []byte("#!/bin/sh\n"+script+"\n"), 0o755))
+}
+
+func faking(name, script string) func(*server) { return func(s *server) { s.fake(name, script) } }
+
+// login is how to log in there. The host is known.
+func (s *server) login() Login {
+	s.t.Helper()
+	known := testenv.TempFile(s.t, "known_hosts", sshtest.KnownHost(s.Addr().String(), s.Key.PublicKey()))
 	return Login{
 		Address: "127.0.0.1", Port: s.Addr().Port, User: "root",
-		Identity: []string{identity}, Agent: "none", KnownHosts: []string{known},
+		Identity: []string{s.identity}, Agent: "none", KnownHosts: []string{known},
 	}
 }

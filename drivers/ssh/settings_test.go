@@ -58,24 +58,13 @@ func TestOpenSSHAcceptsTheSame(t *testing.T) {
 		t.Fatalf("ssh-add: %v\n%s", err, out)
 	}
 
-	read := func(name string) string {
-		text, err := os.ReadFile(name)
-		must(t, err)
-		return strings.TrimSpace(string(text))
-	}
+	read := func(name string) string { return strings.TrimSpace(string(testenv.ReadFile(t, name))) }
 	ca, ec, wrong := read(file("host-ca.pub")), read(file("ec.pub")), read(file("user-ca.pub"))
 	key := strings.TrimSpace(strings.SplitN(read(filepath.Join(plainDir, "known_hosts")), " ", 2)[1])
 	at := knownhosts.Normalize(plain.hostPort())
 	atCertified := knownhosts.Normalize(certified.hostPort())
 
-	write := func(text string) string {
-		f, err := os.CreateTemp(dir, "")
-		must(t, err)
-		defer f.Close()
-		_, err = f.WriteString(text + "\n")
-		must(t, err)
-		return f.Name()
-	}
+	write := func(text string) string { return testenv.TempFile(t, "file", text+"\n") }
 	hashed := write(at + " " + key)
 	keygen(t, dir, "-H", "-f", hashed)
 	jump := write(fmt.Sprintf("Host jump\n HostName 127.0.0.1\n Port %d\n IdentityFile %s\n UserKnownHostsFile %s\n", plain.Port, plain.Identity[0], plain.KnownHosts[0]))
@@ -171,20 +160,18 @@ func TestCertificates(t *testing.T) {
 		must(t, c.SignCert(rand.Reader, authority))
 		return c
 	}
-	id := filepath.Join(t.TempDir(), "id")
-	key, _ := newKeyFile(t, id, "")
-	certificate := certify(ssh.UserCert, key.PublicKey(), "root")
-	s := newServer(t, certificate, func(s *server) {
+	s := newServer(t, func(s *server) {
+		s.Allowed = certify(ssh.UserCert, s.Allowed, "root")
 		s.Key, err = ssh.NewCertSigner(certify(ssh.HostCert, s.Key.PublicKey(), "127.0.0.1"), s.Key)
 		must(t, err)
 	})
-	l := s.login(id)
+	l := s.login()
 	must(t, os.WriteFile(l.KnownHosts[0], []byte("@cert-authority * "+string(ssh.MarshalAuthorizedKey(authority.PublicKey()))), 0o600))
 	connect := func() error { return hostAt(t, l, newNetwork(false), SudoNo).Connect(limit(t)) }
 	if err := connect(); err == nil || !strings.Contains(err.Error(), "login refused") {
 		t.Errorf("without a certificate: %v", err)
 	}
-	must(t, os.WriteFile(id+"-cert.pub", ssh.MarshalAuthorizedKey(certificate), 0o600))
+	must(t, os.WriteFile(s.identity+"-cert.pub", ssh.MarshalAuthorizedKey(s.Allowed), 0o600))
 	must(t, connect())
 	s.Become(newKey(t)) // it has no certificate any more
 	var k *HostKeyError
@@ -199,10 +186,8 @@ func TestProxyCommand(t *testing.T) {
 		lacking(t, "ssh", "no bash, which stands for nc")
 	}
 	t.Setenv("SHELL", bash)
-	id := filepath.Join(t.TempDir(), "id")
-	key, _ := newKeyFile(t, id, "")
-	s := newServer(t, key.PublicKey())
-	l := s.login(id)
+	s := newServer(t)
+	l := s.login()
 	pid := filepath.Join(t.TempDir(), "pid")
 	l.ProxyCommand = fmt.Sprintf("%s -c 'exec 3<>/dev/tcp/%s/%d; echo $$ >%s; cat <&3 & exec cat >&3'", bash, l.Address, l.Port, pid)
 	l.Address = "host.invalid" // only the command knows the way

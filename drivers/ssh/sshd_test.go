@@ -21,15 +21,9 @@ func lacking(t testing.TB, backend, why string) {
 	t.Skip(why)
 }
 
-// newSSHD starts a stock OpenSSH server of its own on loopback, where
+// startSSHD starts a stock OpenSSH server of its own on loopback, where
 // ETCDRILL_MUST asks for ssh: the in-process server of the other tests takes a
-// third of the time.
-func newSSHD(t testing.TB) Login {
-	t.Helper()
-	return startSSHD(t, t.TempDir())
-}
-
-// startSSHD is newSSHD with a directory, and further lines of configuration.
+// third of the time. The lines are further configuration.
 func startSSHD(t testing.TB, dir string, lines ...string) Login {
 	t.Helper()
 	if !testenv.Requires(Name) {
@@ -47,7 +41,7 @@ func startSSHD(t testing.TB, dir string, lines ...string) Login {
 //
 //test:needs ssh
 func TestOpenSSH(t *testing.T) {
-	l := newSSHD(t)
+	l := startSSHD(t, t.TempDir())
 	all := func(t *testing.T, sudo Sudo) {
 		n := newNetwork(false)
 		t.Run("run", func(t *testing.T) { testRun(t, hostAt(t, l, n, sudo)) })

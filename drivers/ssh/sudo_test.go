@@ -9,8 +9,7 @@ import (
 
 func TestSudoWithAPassword(t *testing.T) {
 	dir := t.TempDir()
-	key, _ := newKeyFile(t, dir+"/id", "")
-	sudo := fakeSudo(t, `[ "$1" = -S ] || { echo 'sudo: a password is required' >&2; exit 1; }
+	sudo := faking("sudo", `[ "$1" = -S ] || { echo 'sudo: a password is required' >&2; exit 1; }
 read -r password
 [ "$password" = 'open up' ] || { echo wrong >>`+dir+`/tries; exit 1; }
 while [ "$1" != -- ]; do shift; done
@@ -19,7 +18,7 @@ exec "$@"`)
 	withPassword := func(password string) (hosts []*Host) {
 		d := New(Options{})
 		for range 3 {
-			hosts = append(hosts, hostAt(t, newServer(t, key.PublicKey(), sudo).login(dir+"/id"), d.net, SudoYes))
+			hosts = append(hosts, hostAt(t, newServer(t, sudo).login(), d.net, SudoYes))
 		}
 		must(t, d.AskForSudo(limit(t), hosts, func(string) (string, error) { return password, nil }))
 		return hosts

@@ -45,9 +45,7 @@ func TestOnlyPlainLocalhostIsThisMachine(t *testing.T) {
 		"Host localhost":                false,
 		"Host vm\n HostName localhost":  false,
 	} {
-		file := filepath.Join(t.TempDir(), "hosts")
-		must(t, os.WriteFile(file, []byte(text+"\n"), 0o600))
-		inv, err := ReadInventory(file)
+		inv, err := inventoryOf(t, text+"\n")
 		must(t, err)
 		if login := inv.Hosts[0].Login; (login.Machine != "") != want {
 			t.Errorf("%q is reached as %s", text, login)

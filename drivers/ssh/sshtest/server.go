@@ -86,13 +86,6 @@ func (s *Server) Become(key ssh.Signer) {
 	s.Key = key
 }
 
-// Setenv adds to the environment of the commands to come.
-func (s *Server) Setenv(e string) {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	s.Env = append(s.Env, e)
-}
-
 // Cut breaks all connections without a word.
 func (s *Server) Cut() {
 	for c := range s.conns.Range {
@@ -215,9 +208,7 @@ func (s *Server) run(ch ssh.Channel, line string) {
 	s.Runs.Add(1)
 	defer s.Runs.Add(-1)
 	cmd := exec.Command("/bin/sh", "-c", line)
-	s.mu.Lock()
 	cmd.Env = append(os.Environ(), s.Env...)
-	s.mu.Unlock()
 	cmd.Dir = "/"
 	cmd.SysProcAttr = &syscall.SysProcAttr{Setsid: !s.NoGroup}
 	cmd.Stdout, cmd.Stderr = ch, ch.Stderr()
