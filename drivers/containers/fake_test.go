@@ -6,7 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"os"
-	"os/exec"
 	"path"
 	"runtime"
 	"sync"
@@ -149,17 +148,10 @@ func newFakeSite(t *testing.T, clusters ...uint64) *fakeSite {
 
 func startHost(t *testing.T, name string) *host.Host {
 	dir := t.TempDir()
-	command := exec.Command(os.Args[0], host.Word, dir)
-	stdin, err := command.StdinPipe()
+	streams, err := host.StartProxy(os.Args[0], host.Word, dir)
 	must(t, err)
-	stdout, err := command.StdoutPipe()
-	must(t, err)
-	must(t, command.Start())
-	t.Cleanup(func() {
-		_ = command.Process.Kill()
-		_ = command.Wait()
-	})
+	t.Cleanup(func() { _ = streams.Close() })
 	return host.New(host.Options{Name: name, Dir: dir, Start: func(context.Context) (*host.Process, error) {
-		return &host.Process{Stdin: stdin, Stdout: stdout, Stderr: new(host.Tail)}, nil
+		return &host.Process{Stdin: streams, Stdout: streams, Stderr: new(host.Tail)}, nil
 	}})
 }

@@ -2,11 +2,11 @@ package containers
 
 import (
 	"context"
-	"net"
 	"net/http/httptest"
 	"testing"
 	"time"
 
+	"github.com/etcdrill/etcdrill/fixtures/testenv"
 	"github.com/etcdrill/etcdrill/lab"
 	"github.com/etcdrill/etcdrill/lab/fault"
 	"github.com/etcdrill/etcdrill/lab/supervisor"
@@ -15,9 +15,7 @@ import (
 const setup, final = "==> ** Starting etcd setup **\n", "==> ** Starting etcd **\n"
 
 func TestTheEtcdOfASetupIsNotTheFinalOne(t *testing.T) {
-	port, err := net.Listen("tcp", "127.0.0.1:0")
-	must(t, err)
-	defer func() { _ = port.Close() }()
+	port := testenv.Listen(t)
 	s := newFakeSite(t, 1)
 	m := s.members[0]
 	m.last.server.Settings.PeerURLs = []string{"http://" + port.Addr().String()}

@@ -5,7 +5,6 @@ import (
 	"net/netip"
 	"os"
 	"reflect"
-	"strings"
 	"testing"
 	"time"
 
@@ -15,6 +14,7 @@ import (
 
 	"github.com/etcdrill/etcdrill/drivers/lifecycle"
 	"github.com/etcdrill/etcdrill/fixtures/node"
+	"github.com/etcdrill/etcdrill/fixtures/ruletest"
 	"github.com/etcdrill/etcdrill/fixtures/testenv"
 	"github.com/etcdrill/etcdrill/lab"
 	"github.com/etcdrill/etcdrill/lab/process"
@@ -91,9 +91,5 @@ func TestHostThatDoesNotBoot(t *testing.T) {
 	testenv.Must(t, err)
 	h := d.host("no-boot", "m1", made.ID, "192.0.2.1", nil)
 	err = h.booted(ctx)
-	for _, want := range []string{"m1", "code 3", "no control groups here"} {
-		if err == nil || !strings.Contains(err.Error(), want) {
-			t.Errorf("%v: want it to say %q", err, want)
-		}
-	}
+	ruletest.Phrases(t)("the boot", err, "m1", "code 3", "no control groups here")
 }

@@ -18,10 +18,11 @@ import (
 
 	"github.com/etcdrill/etcdrill/drivers/docker"
 	"github.com/etcdrill/etcdrill/drivers/drivertest"
+	"github.com/etcdrill/etcdrill/drivers/internal/proxy"
+	"github.com/etcdrill/etcdrill/drivers/local/labtest"
 	"github.com/etcdrill/etcdrill/drivers/local/tools"
 	"github.com/etcdrill/etcdrill/fixtures/testenv"
 	"github.com/etcdrill/etcdrill/lab"
-	"github.com/etcdrill/etcdrill/lab/etcd"
 )
 
 // The hosts run the binary that users run, where there is one: that of the
@@ -95,10 +96,8 @@ func TestPower(t *testing.T) {
 	needsEngine(t)
 	ctx := limit(t)
 	c := up(t, newDriver(), fmt.Sprintf("power-%d", os.Getpid()), 1)
-	cli, err := etcd.Client(c)
-	testenv.Must(t, err)
-	defer cli.Close()
-	_, err = cli.Put(ctx, "key", "value")
+	cli := labtest.Connect(t, c)
+	_, err := cli.Put(ctx, "key", "value")
 	testenv.Must(t, err)
 	h, power := c.Hosts()[0], c.Nodes[0].Power
 	testenv.Must(t, lab.WriteFile(ctx, h, "note", 0o600, []byte("stays")))
@@ -206,32 +205,20 @@ func TestAnotherMachine(t *testing.T) {
 		t.Skip("optional: the engine is not behind the usual socket of this machine")
 	}
 	l := testenv.Listen(t)
-	go func() {
-		for {
-			c, err := l.Accept()
-			if err != nil {
-				return
-			}
-			go forward(c, socket)
-		}
-	}()
+	go func() { _ = proxy.Serve(l, func(c net.Conn) { forward(c, socket) }) }()
 	t.Setenv("DOCKER_HOST", "tcp://"+l.Addr().String())
 	d := docker.New(docker.Options{Binary: os.Getenv("ETCDRILL_BINARY"), Tunnel: true})
 	c := up(t, d, fmt.Sprintf("tunnel-%d", os.Getpid()), 1)
 	ctx := limit(t)
-	cli, err := etcd.Client(c)
-	testenv.Must(t, err)
-	defer cli.Close()
-	_, err = cli.Put(ctx, "key", "value")
+	cli := labtest.Connect(t, c)
+	_, err := cli.Put(ctx, "key", "value")
 	testenv.Must(t, err)
 	testenv.Must(t, c.Nodes[0].Etcd.Signal(ctx, "KILL"))
 	testenv.Must(t, c.Nodes[0].Etcd.Start(ctx))
 	// A lab that is opened again knows that its hosts are behind a tunnel.
 	again, err := newDriver().Open(ctx, c.ID)
 	testenv.Must(t, err)
-	other, err := etcd.Client(again)
-	testenv.Must(t, err)
-	defer other.Close()
+	other := labtest.Connect(t, again)
 	got, err := other.Get(ctx, "key")
 	if err != nil || len(got.Kvs) != 1 || string(got.Kvs[0].Value) != "value" {
 		t.Errorf("got %v, %v", got, err)

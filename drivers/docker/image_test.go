@@ -1,7 +1,6 @@
 package docker
 
 import (
-	"fmt"
 	"io"
 	"net/http"
 	"net/http/httptest"
@@ -13,6 +12,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/etcdrill/etcdrill/fixtures/ruletest"
 	"github.com/etcdrill/etcdrill/fixtures/testenv"
 	"github.com/etcdrill/etcdrill/lab"
 )
@@ -69,38 +69,45 @@ func TestFollow(t *testing.T) {
 	}
 }
 
-// An engine that has no image, in a place with neither registry nor packages:
-// the reason says what to do, and nothing is left of a lab.
-func TestNoImage(t *testing.T) {
+// newEngine makes a driver for an engine that tells its version and its ID. The caller adds its other answers.
+func newEngine(t *testing.T, id string) (*Driver, *http.ServeMux) {
 	mux := http.NewServeMux()
 	mux.HandleFunc("/_ping", func(w http.ResponseWriter, _ *http.Request) {
 		w.Header().Set("Api-Version", "1.41")
 		w.Header().Set("Ostype", "linux")
 	})
-	mux.HandleFunc("/v1.41/version", func(w http.ResponseWriter, _ *http.Request) {
-		w.Write([]byte(`{"Arch":"` + runtime.GOARCH + `","Os":"linux"}`))
-	})
-	mux.HandleFunc("/v1.41/info", func(w http.ResponseWriter, _ *http.Request) { w.Write([]byte(`{"ID":"an engine"}`)) })
+	mux.Handle("/v1.41/version", answer(`{"Arch":"`+runtime.GOARCH+`","Os":"linux"}`))
+	mux.Handle("/v1.41/info", answer(`{"ID":"`+id+`"}`))
+	engine := httptest.NewServer(mux)
+	t.Cleanup(engine.Close)
+	t.Setenv("DOCKER_HOST", "tcp://"+engine.Listener.Addr().String())
+	t.Setenv("PATH", t.TempDir()) // no mmdebstrap
+	return New(Options{Root: t.TempDir()}), mux
+}
+
+func answer(text string) http.HandlerFunc {
+	return func(w http.ResponseWriter, _ *http.Request) { _, _ = io.WriteString(w, text) }
+}
+
+// An engine that has no image, in a place with neither registry nor packages:
+// the reason says what to do, and nothing is left of a lab.
+func TestNoImage(t *testing.T) {
+	t.Setenv("XDG_CACHE_HOME", t.TempDir())
+	d, mux := newEngine(t, "an engine")
 	mux.HandleFunc("/v1.41/distribution/", func(w http.ResponseWriter, _ *http.Request) {
 		http.Error(w, `{"message":"lookup registry: no such host"}`, http.StatusInternalServerError)
 	})
 	for _, list := range []string{"containers/json", "networks"} {
-		mux.HandleFunc("/v1.41/"+list, func(w http.ResponseWriter, _ *http.Request) { w.Write([]byte(`[]`)) })
+		mux.Handle("/v1.41/"+list, answer(`[]`))
 	}
-	mux.HandleFunc("/v1.41/volumes", func(w http.ResponseWriter, _ *http.Request) { w.Write([]byte(`{"Volumes":[]}`)) })
+	mux.Handle("/v1.41/volumes", answer(`{"Volumes":[]}`))
 	mux.HandleFunc("/", func(w http.ResponseWriter, r *http.Request) {
 		if r.Method != http.MethodGet {
 			t.Errorf("something was made: %s %s", r.Method, r.URL)
 		}
 		http.Error(w, `{"message":"no such thing"}`, http.StatusNotFound)
 	})
-	engine := httptest.NewServer(mux)
-	defer engine.Close()
-	t.Setenv("DOCKER_HOST", "tcp://"+engine.Listener.Addr().String())
-	t.Setenv("PATH", t.TempDir()) // no mmdebstrap
-	t.Setenv("XDG_CACHE_HOME", t.TempDir())
-	root := t.TempDir()
-	d := New(Options{Root: root})
+
 	if why := d.Capabilities(limit(t))[lab.CapUnits]; why != "" {
 		t.Errorf("a listing depends on the registry: %q", why)
 	}
@@ -109,11 +116,7 @@ func TestNoImage(t *testing.T) {
 	}
 	spec := lab.Spec{Members: 1, TLS: "off", Peers: "lab", Heartbeat: 50 * time.Millisecond, Election: 500 * time.Millisecond}
 	_, err := d.Up(limit(t), "x", spec)
-	for _, want := range []string{"no such host", "docker pull debian:", "apt-get install mmdebstrap"} {
-		if err == nil || !strings.Contains(err.Error(), want) {
-			t.Errorf("up: %v, want it to say %q", err, want)
-		}
-	}
+	ruletest.Phrases(t)("up", err, "no such host", "docker pull debian:", "apt-get install mmdebstrap")
 	if l, err := d.ListLabs(limit(t)); err != nil || len(l) != 0 {
 		t.Errorf("left: %v, %v", l, err)
 	}
@@ -122,12 +125,8 @@ func TestNoImage(t *testing.T) {
 // podman up to 5 can't be asked about a registry. It pulls and builds.
 func TestImageOfPodman(t *testing.T) {
 	images := map[string]bool{}
-	mux := http.NewServeMux()
-	mux.HandleFunc("/_ping", func(w http.ResponseWriter, _ *http.Request) { w.Header().Set("Api-Version", "1.41") })
-	mux.HandleFunc("/v1.41/version", func(w http.ResponseWriter, _ *http.Request) {
-		w.Write([]byte(`{"Arch":"` + runtime.GOARCH + `","Os":"linux"}`))
-	})
-	mux.HandleFunc("/v1.41/info", func(w http.ResponseWriter, _ *http.Request) { w.Write([]byte(`{"ID":"podman"}`)) })
+	t.Setenv("XDG_CACHE_HOME", t.TempDir())
+	d, mux := newEngine(t, "podman")
 	mux.HandleFunc("GET /v1.41/images/{name}/json", func(w http.ResponseWriter, r *http.Request) {
 		if !images[r.PathValue("name")] {
 			http.Error(w, `{"message":"no such image"}`, http.StatusNotFound)
@@ -144,14 +143,9 @@ func TestImageOfPodman(t *testing.T) {
 		images[r.URL.Query().Get("t")] = true
 		w.Write([]byte(`{"stream":"Successfully built"}`))
 	})
-	mux.HandleFunc("/v1.41/images/json", func(w http.ResponseWriter, _ *http.Request) { w.Write([]byte(`[]`)) })
+	mux.Handle("/v1.41/images/json", answer(`[]`))
 	mux.HandleFunc("/", func(w http.ResponseWriter, _ *http.Request) { http.Error(w, "Not Found", http.StatusNotFound) })
-	engine := httptest.NewServer(mux)
-	defer engine.Close()
-	t.Setenv("DOCKER_HOST", "tcp://"+engine.Listener.Addr().String())
-	t.Setenv("PATH", t.TempDir()) // no mmdebstrap
-	t.Setenv("XDG_CACHE_HOME", t.TempDir())
-	d := New(Options{Root: t.TempDir()})
+
 	testenv.Must(t, d.askRegistry(limit(t)))
 	if runtime.GOOS != "linux" {
 		t.Skip("this test's executable is not for Linux")
@@ -167,13 +161,8 @@ func TestImageLock(t *testing.T) {
 	t.Setenv("XDG_CACHE_HOME", t.TempDir())
 	path := func(id string) string {
 		t.Helper()
-		engine := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
-			w.Header().Set("Api-Version", "1.41")
-			fmt.Fprintf(w, `{"ID":%q}`, id)
-		}))
-		defer engine.Close()
-		t.Setenv("DOCKER_HOST", "tcp://"+engine.Listener.Addr().String())
-		path, err := New(Options{Root: t.TempDir()}).imageLock(limit(t))
+		d, _ := newEngine(t, id)
+		path, err := d.imageLock(limit(t))
 		testenv.Must(t, err)
 		free, err := lab.LockFile(limit(t), path, "nobody")
 		testenv.Must(t, err)

@@ -14,6 +14,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/etcdrill/etcdrill/fixtures/ruletest"
 	"github.com/etcdrill/etcdrill/lab"
 )
 
@@ -26,11 +27,7 @@ func TestBinaryForOtherHosts(t *testing.T) {
 		t.Errorf("for hosts like this machine: %s, %v", got, err)
 	}
 	_, err = FindBinaryFor(t.Context(), self, lab.Platform{OS: "linux", Arch: "s390x"}, nil) // a test is of no release
-	for _, want := range []string{"the hosts are linux/s390x", "GOARCH=s390x", "ETCDRILL_BINARY"} {
-		if !strings.Contains(fmt.Sprint(err), want) {
-			t.Errorf("got %v, want %q", err, want)
-		}
-	}
+	ruletest.Phrases(t)("for other hosts", err, "the hosts are linux/s390x", "GOARCH=s390x", "ETCDRILL_BINARY")
 }
 
 func TestFetchBinary(t *testing.T) {

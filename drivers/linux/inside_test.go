@@ -7,7 +7,6 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
-	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -24,19 +23,16 @@ import (
 
 // standIn is this machine as a host, with commands and a /sys of its own.
 type standIn struct {
-	lab.Host
+	testenv.Host
 	dir string
 }
 
-func (standIn) Name() string { return "m1" }
 func (h standIn) Run(ctx context.Context, c lab.Cmd) (lab.Output, error) {
-	argv := slices.Clone(c.Argv)
-	for i := range argv {
-		argv[i] = strings.ReplaceAll(argv[i], "/sys/", h.dir+"/sys/")
+	argv := []string{"env", "PATH=" + h.dir + ":" + os.Getenv("PATH")}
+	for _, arg := range c.Argv {
+		argv = append(argv, strings.ReplaceAll(arg, "/sys/", h.dir+"/sys/"))
 	}
-	env := append([]string{"PATH=" + h.dir + ":" + os.Getenv("PATH")}, c.Env...)
-	out, err := exec.CommandContext(ctx, "env", append(env, argv...)...).Output()
-	return lab.Output{Stdout: out}, err
+	return h.Host.Run(ctx, lab.Cmd{Argv: argv, Env: c.Env})
 }
 
 func TestPrepareUnits(t *testing.T) {
@@ -150,58 +146,45 @@ func TestClaim(t *testing.T) {
 	}
 	dir := t.TempDir()
 	claims := filepath.Join(dir, "claims")
-	lab1 := func(i int) lab.Host {
-		h := testenv.Host{HostName: fmt.Sprint("lab", i), Home: filepath.Join(dir, fmt.Sprint("lab", i))}
-		if err := os.MkdirAll(h.Home, 0o700); err != nil {
-			t.Fatal(err)
-		}
-		return h
+	const n = 8
+	var hosts []lab.Host
+	for i := range n + 2 {
+		hosts = append(hosts, testenv.Host{HostName: fmt.Sprint("lab", i), Home: t.TempDir()})
 	}
 	taken := map[int]bool{2379: true, 2580: true} // listened on: distances 0 and 200 are not free
 	tables := writeTables(t, taken)
-	const n = 8
-	type result struct {
-		ports Ports
-		err   error
-	}
-	results := make(chan result, n)
-	for i := range n {
-		h := lab1(i)
-		go func() {
-			p, err := claimPorts(t.Context(), h, claims, tables)
-			results <- result{p, err}
-		}()
-	}
+	claimed := make([]Ports, n)
+	testenv.Must(t, lab.Each(claimed, func(i int, _ Ports) (err error) {
+		claimed[i], err = claimPorts(t.Context(), hosts[i], claims, tables)
+		return err
+	}))
 	seen := map[int]bool{}
-	for range n {
-		r := <-results
-		if r.err != nil {
-			t.Fatal(r.err)
+	for _, p := range claimed {
+		if seen[p.Front] || taken[p.Front] || taken[p.Peer] || p.Front > 2379+100*(n+1) {
+			t.Errorf("ports %+v, of others: %v", p, seen)
 		}
-		if seen[r.ports.Front] || taken[r.ports.Front] || taken[r.ports.Peer] || r.ports.Front > 2379+100*(n+1) {
-			t.Errorf("ports %+v, of others: %v", r.ports, seen)
-		}
-		seen[r.ports.Front] = true
+		seen[p.Front] = true
 	}
+
 	// The claim of a lab that is gone is free.
-	if err := os.RemoveAll(lab1(3).Dir()); err != nil {
+	if err := os.RemoveAll(hosts[3].Dir()); err != nil {
 		t.Fatal(err)
 	}
-	if p, err := claimPorts(t.Context(), lab1(n), claims, tables); err != nil || !seen[p.Front] {
+	if p, err := claimPorts(t.Context(), hosts[n], claims, tables); err != nil || !seen[p.Front] {
 		t.Errorf("got %+v, %v, want those of the lab that is gone", p, err)
 	}
 	all := map[int]bool{}
 	for by := 0; by < 20000; by += 100 {
 		all[PortsAt(by).SOCKS] = true
 	}
-	_, err := claimPorts(t.Context(), lab1(n+1), claims, writeTables(t, all))
+	_, err := claimPorts(t.Context(), hosts[n+1], claims, writeTables(t, all))
 	if err == nil || !strings.Contains(err.Error(), "lab9: no free ports") {
 		t.Errorf("everything is taken: %v", err)
 	}
 	if err := os.WriteFile(filepath.Join(dir, "file"), nil, 0o600); err != nil {
 		t.Fatal(err)
 	}
-	_, err = claimPorts(t.Context(), lab1(n+1), filepath.Join(dir, "file", "claims"), tables)
+	_, err = claimPorts(t.Context(), hosts[n+1], filepath.Join(dir, "file", "claims"), tables)
 	if err == nil || !strings.Contains(err.Error(), "lab9: could not claim ports") || !strings.Contains(err.Error(), "file") {
 		t.Errorf("no place for claims: %v", err)
 	}
