@@ -17,6 +17,7 @@ import (
 	"time"
 
 	"github.com/etcdrill/etcdrill/drivers/local"
+	"github.com/etcdrill/etcdrill/drivers/local/labtest"
 	"github.com/etcdrill/etcdrill/fixtures/testenv"
 	"github.com/etcdrill/etcdrill/lab"
 	"github.com/etcdrill/etcdrill/lab/etcd"
@@ -46,14 +47,9 @@ func up(t *testing.T, o local.Options, id string, s lab.Spec) (*local.Driver, *l
 	return d, c
 }
 
-func writes(t *testing.T, c *lab.Cluster, through ...*lab.Node) {
+func writes(t *testing.T, c *lab.Cluster) {
 	t.Helper()
-	cli, err := etcd.Client(c, through...)
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer cli.Close()
-	if _, err := cli.Put(limit(t), "key", "value"); err != nil {
+	if _, err := labtest.Connect(t, c).Put(limit(t), "key", "value"); err != nil {
 		t.Fatal(err)
 	}
 }
