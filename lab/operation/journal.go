@@ -181,7 +181,9 @@ func (e *UnfinishedError) Unwrap() error {
 }
 
 // Abandon ends the operation on this machine without undoing it.
-func (e *UnfinishedError) Abandon(why string) error { return abandon(nil, e.State, why) }
+func (e *UnfinishedError) Abandon(why string) error {
+	return closeJournal(nil, e.State, Record{Mark: markBack, Error: why})
+}
 
 // RefuseUnfinished returns an *UnfinishedError if the lab has an unfinished operation.
 func RefuseUnfinished(c *lab.Cluster) error {
@@ -335,39 +337,31 @@ func reopenJournal(shared lab.Shared, s State) (*journal, error) {
 // Abandon ends an unfinished operation without undoing it. It is for a lab whose members, settings
 // and data are all replaced right afterwards.
 func Abandon(c *lab.Cluster, why string) error {
-	open, err := Unfinished(c)
-	if err != nil || open == nil {
-		return err
-	}
-	return abandon(c.Shared, *open, why)
+	return closeUnfinished(c, c.Shared, Record{Mark: markBack, Error: why})
 }
 
 // MarkEndedElsewhere closes this machine's copy of an unfinished journal, whose operation another machine has ended.
 func MarkEndedElsewhere(c *lab.Cluster) error {
-	return closeUnfinished(c, Record{Mark: markEnd, Elsewhere: true})
+	return closeUnfinished(c, nil, Record{Mark: markEnd, Elsewhere: true})
 }
 
 // Supersede closes an unfinished journal, because the operation with this ID has changed the cluster since.
 func Supersede(c *lab.Cluster, id string) error {
-	return closeUnfinished(c, Record{Mark: markEnd, SupersededBy: id})
+	return closeUnfinished(c, nil, Record{Mark: markEnd, SupersededBy: id})
 }
 
-func closeUnfinished(c *lab.Cluster, last Record) error {
+func closeUnfinished(c *lab.Cluster, shared lab.Shared, last Record) error {
 	open, err := Unfinished(c)
 	if err != nil || open == nil {
 		return err
 	}
-	j, err := reopenJournal(nil, *open)
-	if err != nil {
-		return err
-	}
-	return errors.Join(j.write(last), j.file.Close())
+	return closeJournal(shared, *open, last)
 }
 
-func abandon(shared lab.Shared, s State, why string) error {
+func closeJournal(shared lab.Shared, s State, last Record) error {
 	j, err := reopenJournal(shared, s)
 	if err != nil {
 		return err
 	}
-	return errors.Join(j.write(Record{Mark: markBack, Error: why}), j.file.Close())
+	return errors.Join(j.write(last), j.file.Close())
 }

@@ -153,6 +153,13 @@ func Chain(functions ...func(context.Context, *lab.Env) error) func(context.Cont
 	}
 }
 
+// ForEach makes the function of a step that works on all items at the same time, and returns all their errors.
+func ForEach[T any](items []T, do func(context.Context, *lab.Env, T) error) func(context.Context, *lab.Env) error {
+	return func(ctx context.Context, e *lab.Env) error {
+		return lab.Each(items, func(_ int, item T) error { return do(ctx, e, item) })
+	}
+}
+
 // Together makes checks that don't depend on each other at the same time, and returns all their errors.
 func Together(checks ...func(context.Context, *lab.Env) error) func(context.Context, *lab.Env) error {
 	return func(ctx context.Context, e *lab.Env) error {

@@ -19,6 +19,8 @@ type Kind struct {
 	InContainers bool
 	// Backup says that the operation replaces data, so its command saves a backup first.
 	Backup bool
+	// OnlyStops says that it changes no data, so `recover` saves no backup first.
+	OnlyStops bool
 	// Group is the parent of its command: member, backup or none.
 	Group string
 }

@@ -78,7 +78,7 @@ func Operations() operation.Table {
 		// Parts of recover.
 		Name: split.IsolatePart, New: func() operation.Operation { return &split.Isolate{} },
 	}, {
-		Name: string(plan.StopRemoved), New: func() operation.Operation { return &split.StopRemoved{} },
+		Name: string(plan.StopRemoved), New: func() operation.Operation { return &split.StopRemoved{} }, OnlyStops: true,
 	}, {
 		Name: renew.Name, New: func() operation.Operation { return &renew.Certificates{} },
 	}, {

@@ -41,16 +41,12 @@ func (r *Restart) Decide(ctx context.Context, e *lab.Env, _ *survey.Reader) erro
 
 // Steps is one step. It starts a manager that an interrupted restart has left stopped, and so does its undo.
 func (r *Restart) Steps(e *lab.Env) ([]operation.Step, error) {
-	onEach := func(do func(context.Context, *lab.Env, *lab.Process) error) func(context.Context, *lab.Env) error {
-		return func(ctx context.Context, e *lab.Env) error {
-			return lab.Each(r.findManagers(e), func(_ int, manager *lab.Process) error { return do(ctx, e, manager) })
-		}
-	}
+	managers := r.findManagers(e)
 	return []operation.Step{{
 		Name:  "restart kube-controller-manager on " + strings.Join(r.Nodes, ", "),
 		Limit: control.ServerLimit,
-		Do:    operation.Chain(onEach(controlplane.RestartControllers), onEach(startIfStopped)),
-		Undo:  onEach(startIfStopped),
+		Do:    operation.Chain(operation.ForEach(managers, controlplane.RestartControllers), operation.ForEach(managers, startIfStopped)),
+		Undo:  operation.ForEach(managers, startIfStopped),
 	}}, nil
 }
 

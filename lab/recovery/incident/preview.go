@@ -212,8 +212,7 @@ const catchUp = 5 * time.Minute
 
 // backup is nil if none is saved.
 func (p *planner) backup(name string) func(context.Context, *lab.Env) error {
-	changesNoData := name == string(plan.StopRemoved)
-	if p.NoBackup || changesNoData || !backup.CanSaveBefore(name) {
+	if p.NoBackup || recovery.Operations().Find(name).OnlyStops || !backup.CanSaveBefore(name) {
 		return nil
 	}
 	return backup.SaveBefore(name)

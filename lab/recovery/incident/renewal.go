@@ -22,9 +22,9 @@ func (p *planner) planRenewal(ctx context.Context, bare *lab.Cluster) (*Plan, er
 	case err != nil:
 		return nil, err
 	case len(d.Files) == 0:
-		return p.planResigning(ctx, bare, toRenew(d.CAs)), nil
+		return p.planResigning(ctx, bare, d.CAs), nil
 	}
-	return p.previewRenewal(ctx, bare, &renew.Certificates{Files: toRenew(d.Files), CAs: toRenew(d.CAs), Servers: d.Servers})
+	return p.previewRenewal(ctx, bare, &renew.Certificates{Files: d.Files, CAs: d.CAs, Servers: d.Servers})
 }
 
 func (p *planner) previewRenewal(ctx context.Context, bare *lab.Cluster, op *renew.Certificates) (*Plan, error) {
@@ -49,11 +49,4 @@ func (p *planner) previewRenewal(ctx context.Context, bare *lab.Cluster, op *ren
 		return "beside each renewed certificate, as " + change.Decided().(*renew.Certificates).Kept(example)
 	}
 	return plan, nil
-}
-
-func toRenew(chosen []plan.File) (files []renew.File) {
-	for _, f := range chosen {
-		files = append(files, renew.File(f))
-	}
-	return files
 }

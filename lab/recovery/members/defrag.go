@@ -40,9 +40,7 @@ func (d *DefragAll) Steps(e *lab.Env) ([]operation.Step, error) {
 // defragMembers defragments members one after the other.
 func (c *StepBuilder) defragMembers(order []string) {
 	for _, name := range order {
-		if heir, ok := c.Was.FindSuccessor(); ok && name == c.Was.Leader {
-			c.HandOverLeadership(name, heir)
-		}
+		c.HandOverIfLeader(name)
 		m, now := c.FindNode(name), c.Members
 		c.AddStep(operation.Step{
 			Name:   "defragment " + name,

@@ -84,6 +84,7 @@ func verifyNotCorrupt(ctx context.Context, e *lab.Env, m *lab.Node) error {
 func (r *Repair) Steps(e *lab.Env) ([]operation.Step, error) {
 	d := r.Decided
 	c := NewStepBuilder(e, d.Was, r.CatchUp)
+	c.Only = d.Only
 	if len(d.Wrong) == 0 && !d.Alarm {
 		return c.Finish()
 	}
@@ -106,7 +107,6 @@ func (r *Repair) Steps(e *lab.Env) ([]operation.Step, error) {
 	}
 	for _, name := range d.Wrong {
 		c.removeMember(name, d.Heir)
-		c.ShowOnlyCopy("remove "+name, name, d.Only)
 		c.EndWayBack("remove "+name, "the data of "+name+" is replaced")
 		if !ahead(name) {
 			c.fenceMember(name)

@@ -50,12 +50,12 @@ func (r *Replace) Decide(ctx context.Context, e *lab.Env, reader *survey.Reader)
 func (r *Replace) Steps(e *lab.Env) ([]operation.Step, error) {
 	d := r.Decided
 	c := NewStepBuilder(e, d.Was, r.CatchUp)
+	c.Only = d.Only
 	switch {
 	case d.Out == "":
 	case d.Dead:
 		c.fenceMember(d.Out)
 		c.removeMember(d.Out, d.Was.Leader)
-		c.ShowOnlyCopy("remove "+d.Out, d.Out, d.Only)
 		c.JoinMember(d.In)
 	default:
 		c.JoinMember(d.In)
@@ -63,7 +63,6 @@ func (r *Replace) Steps(e *lab.Env) ([]operation.Step, error) {
 			c.HandOverLeadership(d.Out, d.In)
 		}
 		c.RetireMember(d.Out, d.In)
-		c.ShowOnlyCopy("remove "+d.Out, d.Out, d.Only)
 	}
 	return c.Finish()
 }

@@ -3,6 +3,7 @@ package members
 import (
 	"context"
 	"fmt"
+	"slices"
 
 	"github.com/etcdrill/etcdrill/lab"
 	"github.com/etcdrill/etcdrill/lab/etcd"
@@ -30,9 +31,7 @@ func (r *RollingRestart) Steps(e *lab.Env) ([]operation.Step, error) {
 	d := r.Decided
 	c := NewStepBuilder(e, d.Was, 0)
 	for _, name := range d.Order {
-		if heir, ok := d.Was.FindSuccessor(); ok && name == d.Was.Leader {
-			c.HandOverLeadership(name, heir)
-		}
+		c.HandOverIfLeader(name)
 		c.restartMember(name)
 	}
 	return c.Finish()
@@ -112,7 +111,7 @@ func waitForRevision(ctx context.Context, e *lab.Env, m *lab.Node) error {
 		if leader, ok := lab.FindLeader(look); ok && want == 0 {
 			want = leader.Revision
 		}
-		got = look[state.IndexOfNode(e, m.Name)].Revision
+		got = look[slices.Index(e.Names(), m.Name)].Revision
 		if want == 0 {
 			return fmt.Errorf("the cluster has no leader")
 		}

@@ -79,9 +79,7 @@ func (r *RunBy) Steps(e *lab.Env) ([]operation.Step, error) {
 				Do:   func(ctx context.Context, _ *lab.Env) error { return m.Etcd.Runner.InstallService(ctx) },
 			})
 		}
-		if heir, ok := d.Was.FindSuccessor(); ok && name == d.Was.Leader {
-			c.HandOverLeadership(name, heir)
-		}
+		c.HandOverIfLeader(name)
 		c.StopMember(name, "")
 		c.AddStep(operation.Step{
 			Name: fmt.Sprintf("let %s run %s", r.By, name),

@@ -2,7 +2,6 @@ package members
 
 import (
 	"context"
-	"errors"
 	"time"
 
 	"github.com/etcdrill/etcdrill/lab"
@@ -10,7 +9,6 @@ import (
 	"github.com/etcdrill/etcdrill/lab/operation"
 	"github.com/etcdrill/etcdrill/lab/recovery/internal/decide"
 	"github.com/etcdrill/etcdrill/lab/recovery/plan"
-	"github.com/etcdrill/etcdrill/lab/recovery/state"
 )
 
 // Shrink removes voting members, one at a time: those that are down first, the leader
@@ -36,32 +34,18 @@ func (s *Shrink) Decide(ctx context.Context, _ *lab.Env, reader *survey.Reader) 
 func (s *Shrink) Steps(e *lab.Env) ([]operation.Step, error) {
 	d := s.Decided
 	c := NewStepBuilder(e, d.Was, s.CatchUp)
+	c.Only = d.Only
 	c.Leaving = d.Leave
 	for _, name := range d.Leave {
 		if x, _ := d.Was.Members.Find(name); x.Down {
 			c.fenceMember(name)
 			c.removeMember(name, d.Heir)
-			c.ShowOnlyCopy("remove "+name, name, d.Only)
 			continue
 		}
 		if name == d.Was.Leader {
 			c.HandOverLeadership(name, d.Heir)
 		}
 		c.RetireMember(name, d.Heir)
-		c.ShowOnlyCopy("remove "+name, name, d.Only)
 	}
 	return c.Finish()
-}
-
-// ShowOnlyCopy says in the plan what only a member has whose data is given up in a step.
-func (c *StepBuilder) ShowOnlyCopy(step, name string, all []state.OnlyCopy) {
-	for _, o := range all {
-		if o.Member == name {
-			more := operation.Step{Details: []string{o.String()}}
-			if o.Any() {
-				more.GivesUp = "the changes that only " + name + " has"
-			}
-			c.err = errors.Join(c.err, operation.Extend(c.steps, step, more))
-		}
-	}
 }

@@ -25,9 +25,10 @@ type StepBuilder struct {
 	Env     *lab.Env
 	Was     state.Cluster
 	Members state.MemberList
-	Leaving []string      // members that leave sooner or later
-	Named   []string      // nodes whose API server names the new members, so it needs no gateway
-	catchUp time.Duration // limit for a learner to catch up
+	Leaving []string         // members that leave sooner or later
+	Named   []string         // nodes whose API server names the new members, so it needs no gateway
+	Only    []state.OnlyCopy // what the plan shows at the removal of a member
+	catchUp time.Duration    // limit for a learner to catch up
 	steps   []operation.Step
 	err     error
 }
@@ -295,6 +296,13 @@ func (c *StepBuilder) HandOverLeadership(from, to string) {
 	})
 }
 
+// HandOverIfLeader is HandOverLeadership to any member that answers, if this one has led when the operation was planned.
+func (c *StepBuilder) HandOverIfLeader(name string) {
+	if heir := c.Was.FindHeir(name); heir != "" && name == c.Was.Leader {
+		c.HandOverLeadership(name, heir)
+	}
+}
+
 // removeMember removes a member by its id in the plan. heir gets leadership if the member
 // leads. The undo lets the member join again with an empty directory, unless it was down.
 func (c *StepBuilder) removeMember(name, heir string) {
@@ -325,6 +333,15 @@ func (c *StepBuilder) removeMember(name, heir string) {
 		},
 		Verify: func(ctx context.Context, e *lab.Env) error { return c.Was.CheckMembers(ctx, e, now) },
 		Undo:   func(ctx context.Context, e *lab.Env) error { return c.rejoinMember(ctx, e, m, id) },
+	}
+	for _, only := range c.Only {
+		if only.Member != name {
+			continue
+		}
+		s.Details = append(s.Details, only.String())
+		if only.Any() {
+			s.GivesUp = "the changes that only " + name + " has"
+		}
 	}
 	if old, _ := c.Was.Members.Find(name); old.Down {
 		s.Undo = func(ctx context.Context, e *lab.Env) error {

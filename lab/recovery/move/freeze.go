@@ -1,6 +1,7 @@
 package move
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -70,10 +71,7 @@ func (s *Switch) decideFreeze(ctx context.Context, e *lab.Env, reader *survey.Re
 	if v2 := survey.FindV2Servers(ctx, sources); len(v2) > 0 {
 		return lab.Failf("enable-v2 is set on %s, and a snapshot has no v2 keys. Use method stretch", control.JoinNames(v2))
 	}
-	plan.Source = plan.Was.Leader
-	if x, ok := plan.Was.FindSuccessor(); ok {
-		plan.Source = x // the leader has more to do
-	}
+	plan.Source = cmp.Or(plan.Was.FindHeir(plan.Was.Leader), plan.Was.Leader) // the leader has more to do
 	source, err := e.Node(plan.Source)
 	if err != nil {
 		return err
@@ -100,7 +98,7 @@ func (s *Switch) decideFreeze(ctx context.Context, e *lab.Env, reader *survey.Re
 	for _, st := range look {
 		r.Decided.Size = max(r.Decided.Size, st.DBSize)
 	}
-	if err := r.CheckRoom(ctx, e); err != nil {
+	if err := r.CheckRoom(ctx, e, nil); err != nil {
 		return err
 	}
 	if err := control.CheckFreeSpace(ctx, source, source.Host.Dir(), r.Decided.Size); err != nil {
@@ -336,15 +334,13 @@ func (f *freeze) reportOutage(_ context.Context, e *lab.Env) error {
 	if err != nil || s == nil {
 		return err
 	}
-	var parts []string
-	at := s.Began
-	for _, step := range s.Done {
-		parts = append(parts, fmt.Sprintf("%6.1f s  %s", s.DoneAt[step].Sub(at).Seconds(), step))
-		at = s.DoneAt[step]
+	total := 0.0
+	for _, took := range s.Times() {
+		total += took.Seconds
 	}
-	e.Note("", "the cluster accepted no writes for %.1f s:", at.Sub(s.Began).Seconds())
-	for _, p := range parts {
-		e.Note("", "%s", p)
+	e.Note("", "the cluster accepted no writes for %.1f s:", total)
+	for _, took := range s.Times() {
+		e.Note("", "%6.1f s  %s", took.Seconds, took.Step)
 	}
 	return nil
 }

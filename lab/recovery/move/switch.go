@@ -145,6 +145,7 @@ func (s *Switch) Steps(e *lab.Env) ([]operation.Step, error) {
 	}
 	d := s.Decided
 	c := members.NewStepBuilder(e, d.Was, s.CatchUp)
+	c.Only = d.Only
 	c.Leaving = d.Leave
 	if e.Spec.Kube.ControlPlanes > 0 {
 		return s.moveServersAlong(c)
@@ -160,7 +161,6 @@ func (s *Switch) Steps(e *lab.Env) ([]operation.Step, error) {
 				c.HandOverLeadership(d.Leave[i], heir)
 			}
 			c.RetireMember(d.Leave[i], heir)
-			c.ShowOnlyCopy("remove "+d.Leave[i], d.Leave[i], d.Only)
 		}
 	}
 	return c.Finish()
@@ -180,7 +180,6 @@ func (s *Switch) moveServersAlong(c *members.StepBuilder) ([]operation.Step, err
 	changeServers(c, d.Servers)
 	for _, name := range d.Leave {
 		c.RetireMember(name, heir)
-		c.ShowOnlyCopy("remove "+name, name, d.Only)
 	}
 	return c.Finish()
 }

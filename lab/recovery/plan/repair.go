@@ -144,12 +144,10 @@ func (p *Planner) refuseDown(r *survey.Record, leader string) error {
 // findMajorityHash finds the members with the data that more than half of the voting
 // members have. It returns nil if there is no such data.
 func findMajorityHash(hashes []etcd.Hash, voters int) []string {
-	for _, one := range hashes {
+	for _, group := range etcd.GroupByData(hashes) {
 		var names []string
-		for _, h := range hashes {
-			if etcd.Equal([]etcd.Hash{one, h}) {
-				names = append(names, h.Node.Name)
-			}
+		for _, h := range group {
+			names = append(names, h.Node.Name)
 		}
 		if len(names) >= lab.Quorum(voters) {
 			return names

@@ -150,7 +150,7 @@ func (r *Readdress) planMembers(ctx context.Context, e *lab.Env, reader *survey.
 			d.Members = append(d.Members, m.Node.Name)
 		}
 	}
-	d.Members = sortForMove(d.Members, reader.Look())
+	sortForMove(d.Members, reader.Look())
 	return nil
 }
 
@@ -172,19 +172,11 @@ func listReachable(ctx context.Context, e *lab.Env) ([]*lab.Node, error) {
 }
 
 // sortForMove puts members that do not answer first, and the leader last, so that the quorum stays.
-func sortForMove(members []string, look []lab.Status) []string {
+func sortForMove(members []string, look []lab.Status) {
 	leader, _ := lab.FindLeader(look)
-	rank := func(name string) int {
-		up := slices.ContainsFunc(look, func(s lab.Status) bool { return s.Name == name && s.Up && s.Leader != "" })
-		switch {
-		case name == leader.Name:
-			return 2
-		case up:
-			return 1
-		}
-		return 0
+	now := state.Cluster{Leader: leader.Name}
+	for _, s := range look {
+		now.Members = append(now.Members, state.Member{Name: s.Name, Down: !s.Up || s.Leader == ""})
 	}
-	out := slices.Clone(members)
-	slices.SortStableFunc(out, func(a, b string) int { return rank(a) - rank(b) })
-	return out
+	now.SortForChange(members)
 }

@@ -35,20 +35,16 @@ func (r *Readdress) Steps(e *lab.Env) ([]operation.Step, error) {
 		}
 		nodes = append(nodes, m)
 	}
-	each := func(do func(ctx context.Context, e *lab.Env, m *lab.Node) error) func(context.Context, *lab.Env) error {
-		return func(ctx context.Context, e *lab.Env) error {
-			return lab.Each(nodes, func(_ int, m *lab.Node) error { return do(ctx, e, m) })
-		}
-	}
+	forget := operation.ForEach(nodes, func(ctx context.Context, e *lab.Env, m *lab.Node) error {
+		return address.ForgetOld(ctx, e, m.Host, d.Changes)
+	})
 	steps := []operation.Step{{
 		Name:    "lead the old addresses to the new ones",
 		Details: details,
-		Do: each(func(ctx context.Context, e *lab.Env, m *lab.Node) error {
+		Do: operation.ForEach(nodes, func(ctx context.Context, e *lab.Env, m *lab.Node) error {
 			return address.KeepOld(ctx, e, m.Host, d.Changes, state.ListPorts(m), r.of(m).Settled)
 		}),
-		Undo: each(func(ctx context.Context, e *lab.Env, m *lab.Node) error {
-			return address.ForgetOld(ctx, e, m.Host, d.Changes)
-		}),
+		Undo: forget,
 	}}
 	renewed := []string{}
 	for _, h := range d.Hosts {
@@ -59,10 +55,10 @@ func (r *Readdress) Steps(e *lab.Env) ([]operation.Step, error) {
 	if len(renewed) > 0 {
 		steps = append(steps, operation.Step{
 			Name: "sign certificates for both addresses", Details: renewed,
-			Do: each(func(ctx context.Context, e *lab.Env, m *lab.Node) error {
+			Do: operation.ForEach(nodes, func(ctx context.Context, e *lab.Env, m *lab.Node) error {
 				return r.reissue(ctx, e, m, r.of(m).Certificates)
 			}),
-			Undo: each(func(ctx context.Context, e *lab.Env, m *lab.Node) error {
+			Undo: operation.ForEach(nodes, func(ctx context.Context, e *lab.Env, m *lab.Node) error {
 				var files []string
 				for _, c := range r.of(m).Certificates {
 					files = append(files, c.File)
@@ -115,9 +111,7 @@ func (r *Readdress) Steps(e *lab.Env) ([]operation.Step, error) {
 			if err := relocate(e.Cluster, d.Changes); err != nil {
 				return err
 			}
-			return each(func(ctx context.Context, e *lab.Env, m *lab.Node) error {
-				return address.ForgetOld(ctx, e, m.Host, d.Changes)
-			})(ctx, e)
+			return forget(ctx, e)
 		},
 		Verify: func(ctx context.Context, e *lab.Env) error {
 			var list state.MemberList
@@ -133,7 +127,7 @@ func (r *Readdress) Steps(e *lab.Env) ([]operation.Step, error) {
 			return state.ReportOldAddresses(ctx, e, d.Changes)
 		},
 		Undo: func(ctx context.Context, e *lab.Env) error {
-			err := each(func(ctx context.Context, e *lab.Env, m *lab.Node) error {
+			err := operation.ForEach(nodes, func(ctx context.Context, e *lab.Env, m *lab.Node) error {
 				return address.KeepOld(ctx, e, m.Host, d.Changes, state.ListPorts(m), true)
 			})(ctx, e)
 			return errors.Join(err, relocate(e.Cluster, address.Reverse(d.Changes)))

@@ -20,6 +20,7 @@ import (
 	"github.com/etcdrill/etcdrill/lab/operation"
 	"github.com/etcdrill/etcdrill/lab/pki"
 	"github.com/etcdrill/etcdrill/lab/recovery/internal/control"
+	"github.com/etcdrill/etcdrill/lab/recovery/plan"
 	"github.com/etcdrill/etcdrill/lab/recovery/state"
 )
 
@@ -41,7 +42,7 @@ type Certificates struct {
 }
 
 // File is a file on a node.
-type File struct{ Node, Path string }
+type File = plan.File
 
 // Correction is what a certificate needs so that its peers accept it.
 type Correction struct {
@@ -93,7 +94,7 @@ func (c *Certificates) Decide(ctx context.Context, e *lab.Env, _ *survey.Reader)
 	}
 	var signers []signer
 	for _, ca := range c.CAs {
-		m, cert, err := ca.read(ctx, e)
+		m, cert, err := readCertificate(ctx, e, ca)
 		if err != nil {
 			return err
 		}
@@ -108,13 +109,13 @@ func (c *Certificates) Decide(ctx context.Context, e *lab.Env, _ *survey.Reader)
 	c.Decided = Plan{Token: state.NewToken()}
 	var missing []string
 	for _, f := range c.Files {
-		_, cert, err := f.read(ctx, e)
+		_, cert, err := readCertificate(ctx, e, f)
 		if err != nil {
 			return err
 		}
 		fits := func(s signer) bool { return cert.CheckSignatureFrom(s.cert) == nil }
 		if ca := c.findCorrection(f).CA; ca != (File{}) {
-			_, trusted, err := ca.read(ctx, e)
+			_, trusted, err := readCertificate(ctx, e, ca)
 			if err != nil {
 				return err
 			}
@@ -201,7 +202,7 @@ func (c *Certificates) renew(ctx context.Context, e *lab.Env, r Renewal) error {
 	if err != nil {
 		return err
 	}
-	m, text, err := r.readText(ctx, e)
+	m, text, err := readText(ctx, e, r.File)
 	if err != nil {
 		return err
 	}
@@ -228,7 +229,7 @@ func (c *Certificates) renew(ctx context.Context, e *lab.Env, r Renewal) error {
 }
 
 func (c *Certificates) verifyRenewed(ctx context.Context, e *lab.Env, r Renewal) error {
-	_, cert, err := r.read(ctx, e)
+	_, cert, err := readCertificate(ctx, e, r.File)
 	if err != nil {
 		return err
 	}
@@ -246,7 +247,7 @@ func (c *Certificates) verifyRenewed(ctx context.Context, e *lab.Env, r Renewal)
 	if correction.CA == (File{}) {
 		return nil
 	}
-	_, ca, err := r.CA.read(ctx, e)
+	_, ca, err := readCertificate(ctx, e, r.CA)
 	if err == nil && cert.CheckSignatureFrom(ca) != nil {
 		return lab.Failf("the certificate is not signed by the CA in %s", r.CA.Path)
 	}
@@ -267,7 +268,7 @@ func atRoot(c lab.Cmd) lab.Cmd {
 	return c
 }
 
-func (f File) readText(ctx context.Context, e *lab.Env) (*lab.Node, []byte, error) {
+func readText(ctx context.Context, e *lab.Env, f File) (*lab.Node, []byte, error) {
 	m, err := e.Node(f.Node)
 	if err != nil {
 		return nil, nil, err
@@ -276,8 +277,8 @@ func (f File) readText(ctx context.Context, e *lab.Env) (*lab.Node, []byte, erro
 	return m, text, err
 }
 
-func (f File) read(ctx context.Context, e *lab.Env) (*lab.Node, *x509.Certificate, error) {
-	m, text, err := f.readText(ctx, e)
+func readCertificate(ctx context.Context, e *lab.Env, f File) (*lab.Node, *x509.Certificate, error) {
+	m, text, err := readText(ctx, e, f)
 	if err != nil {
 		return nil, nil, err
 	}

@@ -254,7 +254,7 @@ func (r *Restore) decideContinuation(ctx context.Context, e *lab.Env, reader *su
 	if err := r.checkQuota(e, reader.Records, content.Alarms, func() (int64, error) { return r.measurePrepared(ctx, e) }); err != nil {
 		return err
 	}
-	if err := r.checkRoom(ctx, e, reader.Records); err != nil {
+	if err := r.CheckRoom(ctx, e, reader.Records); err != nil {
 		return err
 	}
 	r.remarkContent(e, content)

@@ -275,10 +275,8 @@ func (r *Restore) withPrepared(ctx context.Context, e *lab.Env, do func(file str
 
 // CheckRoom refuses hosts without space for the uploaded snapshot, the restored database
 // and a WAL.
-func (r *Restore) CheckRoom(ctx context.Context, e *lab.Env) error { return r.checkRoom(ctx, e, nil) }
-
-// checkRoom doesn't ask again about a disk of which the survey knows that it has enough.
-func (r *Restore) checkRoom(ctx context.Context, e *lab.Env, surveyed survey.Records) error {
+// It doesn't ask again about a disk of which the survey knows that it has enough.
+func (r *Restore) CheckRoom(ctx context.Context, e *lab.Env, surveyed survey.Records) error {
 	const wal = 64 << 20
 	return lab.Each(r.targets(e), func(_ int, m *lab.Node) error {
 		known := cmp.Or(surveyed.Find(m.Name), &survey.Record{})

@@ -13,41 +13,39 @@ import (
 	"github.com/etcdrill/etcdrill/lab/recovery/internal/control"
 )
 
-// writeConfigs keeps the old configurations and writes the new ones. A host that is no
+// writeConfig keeps the old configuration and writes the new one. A host that is no
 // member any more gets none.
-func (r *Restore) writeConfigs(ctx context.Context, e *lab.Env, all []*lab.Node) error {
+func (r *Restore) writeConfig(ctx context.Context, e *lab.Env, m *lab.Node) error {
 	j := r.newJoin(e)
-	return lab.Each(all, func(_ int, m *lab.Node) error {
-		p, kept := r.nodeState(m), path.Join(control.DirsOf(m, r.Decided.Token).Before, "etcd.yaml")
-		if m.Etcd.Restriction.NoReconfigure { // its data has the new members
-			return r.writeFiles(ctx, e, m)
-		}
-		var present settings.Settings
-		var unread error // It doesn't count if a backup has the settings.
-		keep := func(ctx context.Context, m *lab.Node) error { return control.KeepConfig(ctx, e, m, kept) }
-		read := func(ctx context.Context, m *lab.Node) error {
-			present, unread = settings.Read(ctx, m)
-			return nil
-		}
-		if p.Config {
-			if err := survey.ReadTogether(ctx, m, keep, read); err != nil {
-				return err
-			}
-		}
-		if err := r.writeFiles(ctx, e, m); err != nil {
+	p, kept := r.nodeState(m), path.Join(control.DirsOf(m, r.Decided.Token).Before, "etcd.yaml")
+	if m.Etcd.Restriction.NoReconfigure { // its data has the new members
+		return r.writeFiles(ctx, e, m)
+	}
+	var present settings.Settings
+	var unread error // It doesn't count if a backup has the settings.
+	keep := func(ctx context.Context, m *lab.Node) error { return control.KeepConfig(ctx, e, m, kept) }
+	read := func(ctx context.Context, m *lab.Node) error {
+		present, unread = settings.Read(ctx, m)
+		return nil
+	}
+	if p.Config {
+		if err := survey.ReadTogether(ctx, m, keep, read); err != nil {
 			return err
 		}
-		if !p.Target {
-			_, err := e.Run(ctx, m.Host, lab.Cmd{Argv: []string{"rm", "-f", "--", m.Etcd.Config}})
-			return err
-		}
-		s, err := r.newSettings(e, m, func() (settings.Settings, error) { return present, unread })
-		if err != nil {
-			return err
-		}
-		e.NoteRoutine(m.Name, "write the configuration (%s)", j.Describe())
-		return settings.Write(ctx, m, s)
-	})
+	}
+	if err := r.writeFiles(ctx, e, m); err != nil {
+		return err
+	}
+	if !p.Target {
+		_, err := e.Run(ctx, m.Host, lab.Cmd{Argv: []string{"rm", "-f", "--", m.Etcd.Config}})
+		return err
+	}
+	s, err := r.newSettings(e, m, func() (settings.Settings, error) { return present, unread })
+	if err != nil {
+		return err
+	}
+	e.NoteRoutine(m.Name, "write the configuration (%s)", j.Describe())
+	return settings.Write(ctx, m, s)
 }
 
 // newSettings returns the settings of a restored member: those of the backup, else those that it
@@ -77,19 +75,17 @@ func (r *Restore) newSettings(e *lab.Env, m *lab.Node, present func() (settings.
 	return s, nil
 }
 
-func (r *Restore) restoreConfigs(ctx context.Context, e *lab.Env, all []*lab.Node) error {
-	return lab.Each(all, func(_ int, m *lab.Node) error {
-		p, kept := r.nodeState(m), path.Join(control.DirsOf(m, r.Decided.Token).Before, "etcd.yaml")
-		if err := r.restoreFiles(ctx, e, m); err != nil {
-			return err
-		}
-		if !p.Config {
-			_, err := e.Run(ctx, m.Host, lab.Cmd{Argv: []string{"rm", "-f", "--", m.Etcd.Config}})
-			return err
-		}
-		_, err := e.Run(ctx, m.Host, control.MoveIfThere(kept, m.Etcd.Config))
+func (r *Restore) restoreConfig(ctx context.Context, e *lab.Env, m *lab.Node) error {
+	p, kept := r.nodeState(m), path.Join(control.DirsOf(m, r.Decided.Token).Before, "etcd.yaml")
+	if err := r.restoreFiles(ctx, e, m); err != nil {
 		return err
-	})
+	}
+	if !p.Config {
+		_, err := e.Run(ctx, m.Host, lab.Cmd{Argv: []string{"rm", "-f", "--", m.Etcd.Config}})
+		return err
+	}
+	_, err := e.Run(ctx, m.Host, control.MoveIfThere(kept, m.Etcd.Config))
+	return err
 }
 
 // readSavedConfig reads a member's configuration from the backup. It returns nil if the

@@ -67,7 +67,7 @@ func (r *Restore) Steps(e *lab.Env) ([]operation.Step, error) {
 			Identity: "restore " + r.given + " on " + here,
 			Details:  d.Remarks,
 			Before:   operation.Together(stopped, r.verifyUploads),
-			Do:       func(ctx context.Context, e *lab.Env) error { return r.restoreData(ctx, e, targets) },
+			Do:       operation.ForEach(targets, r.restoreData),
 			Verify:   func(ctx context.Context, e *lab.Env) error { return r.verifyRestoredData(ctx, e, targets) },
 			Undo: func(ctx context.Context, e *lab.Env) error {
 				return lab.Each(targets, func(_ int, m *lab.Node) error { return control.ClearRestored(ctx, e, m, control.DirsOf(m, d.Token)) })
@@ -77,16 +77,16 @@ func (r *Restore) Steps(e *lab.Env) ([]operation.Step, error) {
 			Name:    "replace the data of " + control.JoinNames(all) + " (the old data is kept)",
 			GivesUp: r.describeLoss(),
 			Before:  operation.Chain(stopped, r.verifyAt(swapping, r.verifyNoNewWrites)),
-			Do:      func(ctx context.Context, e *lab.Env) error { return r.swapData(ctx, e, all) },
+			Do:      operation.ForEach(all, r.swapData),
 			// From here on, a host that boots starts the restored cluster.
 			UndoGivesUp: r.findNewClusterWrites,
-			Undo:        operation.Chain(r.stopNewMembers, func(ctx context.Context, e *lab.Env) error { return r.swapDataBack(ctx, e, all) }),
+			Undo:        operation.Chain(r.stopNewMembers, operation.ForEach(all, r.swapDataBack)),
 		},
 		{
 			Name:   r.configureStep(e),
 			Before: operation.Together(stopped, r.verifyAt(swapped)),
-			Do:     func(ctx context.Context, e *lab.Env) error { return r.writeConfigs(ctx, e, all) },
-			Undo:   func(ctx context.Context, e *lab.Env) error { return r.restoreConfigs(ctx, e, all) },
+			Do:     operation.ForEach(all, r.writeConfig),
+			Undo:   operation.ForEach(all, r.restoreConfig),
 		},
 		{
 			Name:     r.startStep(e),
@@ -241,17 +241,15 @@ func (r *Restore) restoreArgs(e *lab.Env, m *lab.Node) []string {
 
 // restoreData restores the new data beside the old. After a resume it first deletes what the interrupted
 // step has left, because etcdutl refuses an existing directory (FE13).
-func (r *Restore) restoreData(ctx context.Context, e *lab.Env, targets []*lab.Node) error {
-	return lab.Each(targets, func(_ int, m *lab.Node) error {
-		d := control.DirsOf(m, r.Decided.Token)
-		if !r.isFirstRun {
-			if err := control.ClearRestored(ctx, e, m, d); err != nil {
-				return err
-			}
+func (r *Restore) restoreData(ctx context.Context, e *lab.Env, m *lab.Node) error {
+	d := control.DirsOf(m, r.Decided.Token)
+	if !r.isFirstRun {
+		if err := control.ClearRestored(ctx, e, m, d); err != nil {
+			return err
 		}
-		restore := etcd.ToolCmd(e.Cluster, m, "etcdutl", r.restoreArgs(e, m)...)
-		return control.RunAll(ctx, e, m, [][]string{{"mkdir", "-p", "-m", "0700", d.Data}, restore.Argv, {"chmod", "-R", "go=", d.Fresh}})
-	})
+	}
+	restore := etcd.ToolCmd(e.Cluster, m, "etcdutl", r.restoreArgs(e, m)...)
+	return control.RunAll(ctx, e, m, [][]string{{"mkdir", "-p", "-m", "0700", d.Data}, restore.Argv, {"chmod", "-R", "go=", d.Fresh}})
 }
 
 // verifyRestoredData verifies the new data before the old is moved. It must have the

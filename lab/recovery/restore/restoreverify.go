@@ -14,7 +14,6 @@ import (
 	"github.com/etcdrill/etcdrill/lab"
 	"github.com/etcdrill/etcdrill/lab/etcd"
 	"github.com/etcdrill/etcdrill/lab/recovery/internal/control"
-	"github.com/etcdrill/etcdrill/lab/recovery/state"
 )
 
 // verifyNewCluster verifies that the planned cluster serves, that its members have the
@@ -147,7 +146,7 @@ func (r *Restore) verifyUnchanged(ctx context.Context, e *lab.Env, targets []*la
 		case err == nil && h.Hash != d.Hash:
 			return &lab.Failure{What: fmt.Sprintf("data of %s at revision %d", m.Name, d.Revision), Want: fmt.Sprintf("%08x, as on the old members", d.Hash), Got: fmt.Sprintf("%08x", h.Hash)}
 		}
-		if errors.Is(err, etcd.ErrNotComparable) && e.Look(ctx)[state.IndexOfNode(e, m.Name)].Revision > d.Revision {
+		if errors.Is(err, etcd.ErrNotComparable) && e.Look(ctx)[slices.Index(e.Names(), m.Name)].Revision > d.Revision {
 			// The operation was resumed late, and the cluster is in use.
 			e.Note(m.Name, "the data at revision %d can no longer be compared: %s", d.Revision, err)
 			continue

@@ -38,7 +38,7 @@ func TestASwapContinuesFromAnyStateAndReplacesNoData(t *testing.T) {
 			}
 		}
 
-		err := r.swapData(t.Context(), &lab.Env{}, []*lab.Node{m})
+		err := r.swapData(t.Context(), &lab.Env{}, m)
 		got := []string{"-", "-", "-"}
 		for i, file := range files {
 			if content, err := os.ReadFile(file); err == nil {

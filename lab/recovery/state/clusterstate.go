@@ -36,11 +36,6 @@ func CallMember(ctx context.Context, m *lab.Node, port string, who etcd.Caller) 
 	return r, err
 }
 
-// IndexOfNode is the index of a node among all.
-func IndexOfNode(e *lab.Env, name string) int {
-	return slices.IndexFunc(e.Nodes, func(m *lab.Node) bool { return m.Name == name })
-}
-
 // NewToken makes a random token, which is part of the names of an operation's files.
 func NewToken() string {
 	var b [4]byte
@@ -125,21 +120,16 @@ func WaitForMembers(ctx context.Context, e *lab.Env, r MemberList) error {
 	return err
 }
 
-// CompareData compares the data of members, as etcd.Hashes does. It ignores members that were
+// VerifyEqualData verifies that all members have the same data. It ignores members that were
 // down when the operation was planned.
-func CompareData(ctx context.Context, e *lab.Env, r MemberList) ([]etcd.Hash, error) {
+func VerifyEqualData(ctx context.Context, e *lab.Env, r MemberList) error {
 	up, err := control.FindNodes(e.Cluster, r.Up())
 	if err != nil {
-		return nil, err
+		return err
 	}
 	ctx, cancel := context.WithTimeout(ctx, etcd.CompareTimeout(e.Cluster, survey.CompareLimit, len(up)))
 	defer cancel()
-	return etcd.Hashes(ctx, e.Cluster, up...)
-}
-
-// VerifyEqualData verifies that all members have the same data.
-func VerifyEqualData(ctx context.Context, e *lab.Env, r MemberList) error {
-	hashes, err := CompareData(ctx, e, r)
+	hashes, err := etcd.Hashes(ctx, e.Cluster, up...)
 	if err != nil {
 		return err
 	}
@@ -148,14 +138,4 @@ func VerifyEqualData(ctx context.Context, e *lab.Env, r MemberList) error {
 	}
 	e.Note("", "all members have the same data: %s", etcd.Describe(hashes))
 	return nil
-}
-
-// FindSuccessor finds a member that can lead while the leader is restarted.
-func (s Cluster) FindSuccessor() (string, bool) {
-	for _, x := range s.Members {
-		if !x.Down && x.Name != s.Leader {
-			return x.Name, true
-		}
-	}
-	return "", false
 }

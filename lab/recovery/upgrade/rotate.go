@@ -131,7 +131,7 @@ func (r *Rotate) Steps(e *lab.Env) ([]operation.Step, error) {
 	c.renewClientCertificate(d.By)
 	if r.CA {
 		order := slices.Clone(d.Order)
-		if heir, ok := d.Was.FindSuccessor(); ok { // the leader since the first round
+		if heir := d.Was.FindHeir(d.Was.Leader); heir != "" { // the leader since the first round
 			order = append(slices.DeleteFunc(order, func(n string) bool { return n == heir }), heir)
 		}
 		c.changeTrust(order, "only the new CA", []string{pki.NewCA}, both, func(ctx context.Context, e *lab.Env, m *lab.Node) error {

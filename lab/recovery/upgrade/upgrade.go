@@ -298,9 +298,7 @@ func (u *Upgrade) Steps(e *lab.Env) ([]operation.Step, error) {
 	}
 	startStep := func(name string) string { return "start " + name + " with etcd " + d.To }
 	for _, name := range d.Order {
-		if heir, ok := d.Was.FindSuccessor(); ok && name == d.Was.Leader {
-			c.HandOverLeadership(name, heir)
-		}
+		c.HandOverIfLeader(name)
 		c.StopMember(name, "")
 		c.swapBinaries(name, d.To, d.Renamed[name])
 		c.StartMember(name, operation.Step{

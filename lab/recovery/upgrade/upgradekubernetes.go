@@ -87,16 +87,15 @@ func (u *UpgradeKubernetes) Steps(e *lab.Env) ([]operation.Step, error) {
 	if len(nodes) != len(d.Nodes) {
 		return nil, errors.New("the upgrade was planned for a different set of nodes")
 	}
-	each := func(do func(ctx context.Context, m *lab.Node) error) func(context.Context, *lab.Env) error {
-		return func(ctx context.Context, _ *lab.Env) error {
-			return lab.Each(nodes, func(_ int, m *lab.Node) error { return do(ctx, m) })
-		}
+	install := func(ctx context.Context, _ *lab.Env, m *lab.Node) error {
+		return provision.InstallRelease(ctx, m, d.To, d.Dir)
 	}
+	remove := func(ctx context.Context, _ *lab.Env, m *lab.Node) error { return provision.RemoveRelease(ctx, m, d.To) }
 	steps := []operation.Step{{
 		Name:  "copy Kubernetes " + d.To + " to " + control.JoinNames(nodes),
 		Limit: control.LargeDataLimit,
-		Do:    each(func(ctx context.Context, m *lab.Node) error { return provision.InstallRelease(ctx, m, d.To, d.Dir) }),
-		Undo:  each(func(ctx context.Context, m *lab.Node) error { return provision.RemoveRelease(ctx, m, d.To) }),
+		Do:    operation.ForEach(nodes, install),
+		Undo:  operation.ForEach(nodes, remove),
 	}}
 	kept := func(m *lab.Node) string { return path.Join(m.Host.Dir(), control.Before+"-"+d.Token) }
 	for i, m := range nodes {

@@ -66,15 +66,13 @@ func (c builder) uploadBinaries(d UpgradePlan, hosts []*lab.Node) {
 			}
 			return nil
 		},
-		Verify: func(ctx context.Context, e *lab.Env) error {
-			return lab.Each(hosts, func(_ int, m *lab.Node) error {
-				got, err := etcd.Release(ctx, e, m, c.binariesAside(m, coming))
-				if err == nil && got != d.To {
-					err = &lab.Failure{What: "version of the new etcd on " + m.Name, Want: d.To, Got: got}
-				}
-				return err
-			})
-		},
+		Verify: operation.ForEach(hosts, func(ctx context.Context, e *lab.Env, m *lab.Node) error {
+			got, err := etcd.Release(ctx, e, m, c.binariesAside(m, coming))
+			if err == nil && got != d.To {
+				err = &lab.Failure{What: "version of the new etcd on " + m.Name, Want: d.To, Got: got}
+			}
+			return err
+		}),
 		Undo: func(ctx context.Context, e *lab.Env) error { return c.removeBinaries(ctx, e, hosts) },
 	})
 }
