@@ -5,6 +5,7 @@ import (
 	"path/filepath"
 	"testing"
 
+	"github.com/etcdrill/etcdrill/fixtures/ruletest"
 	"github.com/etcdrill/etcdrill/lab"
 	"github.com/etcdrill/etcdrill/lab/operation"
 	"github.com/etcdrill/etcdrill/lab/operation/journaltest"
@@ -19,10 +20,6 @@ type recordedSite struct {
 func (s recordedSite) Bare() *lab.Cluster { return s.cluster }
 
 func (s recordedSite) Read(context.Context) (*lab.Cluster, error) { return s.cluster, nil }
-
-type recordedHost struct{ lab.Host }
-
-func (recordedHost) Dir() string { return "/lab" }
 
 func TestInterruptedUndosOfReleasesCanBeEnded(t *testing.T) {
 	openUndo := func(t *testing.T, stateDir string) (*lab.Cluster, operation.Table) {
@@ -57,7 +54,7 @@ func planRecordedUndo(t *testing.T, stateDir string) *UndoEnding {
 	}
 	journaltest.ReadWhole(t, filepath.Join(recordDir(c), record.ID+".json"), new(Record))
 	for _, m := range record.Members {
-		c.Nodes = append(c.Nodes, &lab.Node{Name: m.Host, Host: recordedHost{}})
+		c.Nodes = append(c.Nodes, &lab.Node{Name: m.Host, Host: &ruletest.Host{}})
 	}
 
 	n.Site = recordedSite{cluster: c}

@@ -9,22 +9,6 @@ import (
 	"github.com/etcdrill/etcdrill/lab/gate"
 )
 
-// change has the plan that a test gives it.
-type change struct {
-	plan    gate.Plan
-	applied bool
-	locked  bool // while it was applied
-}
-
-func (c *change) Plan(context.Context, *lab.Env) (gate.Plan, error) { return c.plan, nil }
-
-func (c *change) Apply(ctx context.Context, p gate.Permit) error {
-	_, err := gate.Lock(ctx, p.Env().Cluster)
-	c.applied = true
-	c.locked = lab.VerdictOf(err) == lab.Fail
-	return nil
-}
-
 func newExisting(t *testing.T) *lab.Env {
 	return &lab.Env{Cluster: &lab.Cluster{Spec: lab.Spec{Adopt: &lab.Adopt{Direct: &lab.Direct{Dir: t.TempDir(), Cluster: "c1"}}}}}
 }
@@ -46,7 +30,13 @@ func TestOnlyWhatWasConfirmedIsApplied(t *testing.T) {
 	} {
 		e := newExisting(t)
 		loss := gate.Loss{Keys: []string{"a"}, Writes: []string{"on m1"}}
-		ch := &change{plan: gate.Plan{Steps: []string{"stop m1"}, Items: []string{"a", "b"}, Loss: loss}}
+		ch := &tracedChange{plan: gate.Plan{Steps: []string{"stop m1"}, Items: []string{"a", "b"}, Loss: loss}}
+		var applied, locked bool
+		ch.onApply = func(p gate.Permit) {
+			_, err := gate.Lock(t.Context(), p.Env().Cluster)
+			applied = true
+			locked = lab.VerdictOf(err) == lab.Fail
+		}
 		offer, _ := gate.Preview(t.Context(), e, ch)
 		err := gate.Gate{
 			Ask: func([]gate.Offer) (int, error) {
@@ -56,8 +46,8 @@ func TestOnlyWhatWasConfirmedIsApplied(t *testing.T) {
 			Open: func(context.Context, gate.Access) (*lab.Env, error) { return e, nil },
 		}.Pass(t.Context(), offer)
 
-		if ch.applied != c.applied || ch.locked != c.applied {
-			t.Errorf("%s: applied %t, under the lock %t, want %t: %v", name, ch.applied, ch.locked, c.applied, err)
+		if applied != c.applied || locked != c.applied {
+			t.Errorf("%s: applied %t, under the lock %t, want %t: %v", name, applied, locked, c.applied, err)
 		}
 		var outdated *gate.OutdatedError
 		if !c.applied && (!errors.As(err, &outdated) || outdated.Now.Code() == offer.Code()) {
@@ -67,13 +57,13 @@ func TestOnlyWhatWasConfirmedIsApplied(t *testing.T) {
 }
 
 func TestExistingClusterNeedsConsent(t *testing.T) {
-	e, ch := newExisting(t), &change{}
+	e, ch := newExisting(t), tracedChange{onApply: func(gate.Permit) { t.Error("it was applied") }}
 	no := errors.New("no")
 	offer, _ := gate.Preview(t.Context(), e, ch)
 	if err := (gate.Gate{Ask: func([]gate.Offer) (int, error) { return 0, no }}).Pass(t.Context(), offer); err != no {
 		t.Errorf("declined: %v", err)
 	}
-	if err := gate.PassUnasked(t.Context(), e, ch); err == nil || ch.applied {
-		t.Errorf("applied %t: %v", ch.applied, err)
+	if err := gate.PassUnasked(t.Context(), e, ch); err == nil {
+		t.Error("it passes without a question")
 	}
 }

@@ -14,12 +14,13 @@ import (
 // tracedChange is a change, and the lock on the cluster's hosts.
 type tracedChange struct {
 	lab.Shared
+	plan    gate.Plan
 	calls   *ruletest.Calls
 	onApply func(gate.Permit)
 }
 
 func (c tracedChange) Plan(context.Context, *lab.Env) (gate.Plan, error) {
-	return gate.Plan{}, c.calls.Add("plan")
+	return c.plan, c.calls.Add("plan")
 }
 
 func (c tracedChange) Apply(_ context.Context, p gate.Permit) error {

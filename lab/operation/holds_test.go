@@ -19,7 +19,7 @@ func TestNoPlanStopsAMemberThatCannotStartAgain(t *testing.T) {
 	e.Nodes = []*lab.Node{{Name: "m1", Etcd: lab.Etcd{Service: stuckService{}}}}
 	steps := []operation.Step{{Name: "restart", Restarts: e.Nodes}, {Name: "stop", Stops: e.Nodes}, {Name: "fence", Holds: e.Nodes}}
 	for _, step := range steps {
-		change := &operation.Change{New: func() operation.Operation { return &oneStep{step} }}
+		change := &operation.Change{New: func() operation.Operation { return fixed{[]operation.Step{step}} }}
 		if _, err := change.Plan(t.Context(), e); !errors.Is(err, fs.ErrPermission) {
 			t.Errorf("%s: got %v", step.Name, err)
 		}

@@ -8,27 +8,16 @@ import (
 	"time"
 
 	"github.com/etcdrill/etcdrill/lab"
-	"github.com/etcdrill/etcdrill/lab/inspect/survey"
 	"github.com/etcdrill/etcdrill/lab/operation"
 )
 
 // named has steps that do nothing.
-type named struct{ Names []string }
-
-func (*named) Decide(context.Context, *lab.Env, *survey.Reader) error { return nil }
-
-func (n *named) Steps(*lab.Env) (steps []operation.Step, err error) {
-	for _, name := range n.Names {
-		steps = append(steps, operation.Step{Name: name})
+func named(names ...string) *fixed {
+	op := &fixed{}
+	for _, name := range names {
+		op.steps = append(op.steps, operation.Step{Name: name})
 	}
-	return steps, nil
-}
-
-// twoParts has a journal for its first step, and one for the others.
-type twoParts struct{ named }
-
-func (s *twoParts) Parts() []operation.Part {
-	return []operation.Part{{Name: "first", Operation: &named{s.Names[:1]}}, {Name: "rest", Operation: &named{s.Names[1:]}}}
+	return op
 }
 
 func TestProgressCountsAsThePlanDoesAlsoAfterAResume(t *testing.T) {
@@ -54,10 +43,11 @@ func TestProgressCountsAsThePlanDoesAlsoAfterAResume(t *testing.T) {
 			records++
 			return operation.Cut(7)(records) // That is after the first step of the second journal.
 		}
-		if err := operation.Run(t.Context(), e, "whole", &twoParts{named{abc}}, options); !operation.WasCut(err) {
+		parts := []operation.Part{{Name: "first", Operation: named("a")}, {Name: "rest", Operation: named("b", "c")}}
+		if err := operation.Run(t.Context(), e, "whole", sequence{*named(abc...), parts}, options); !operation.WasCut(err) {
 			t.Fatal(err)
 		}
-		table := operation.Table{{Name: "rest", New: func() operation.Operation { return &named{} }}}
+		table := operation.Table{{Name: "rest", New: func() operation.Operation { return named("b", "c") }}}
 		err := operation.Resume(t.Context(), e, table, operation.Options{})
 		if got := strings.Join(numbers, ", "); got != want || err != nil {
 			t.Errorf("want %s, got %s: %v", want, got, err)
@@ -70,7 +60,7 @@ func TestPlanStopsEtcdAndNotItsHost(t *testing.T) {
 	e.Nodes = []*lab.Node{{Name: "localhost"}}
 	e.Spec.Adopt = &lab.Adopt{Direct: &lab.Direct{}}
 	names := []string{"stop localhost, other", "stop the API servers"}
-	change := &operation.Change{New: func() operation.Operation { return &named{names} }}
+	change := &operation.Change{New: func() operation.Operation { return named(names...) }}
 	plan, err := change.Plan(t.Context(), e)
 	if err != nil || !slices.Equal(plan.Steps, names) || change.Steps()[0].Name != names[0] {
 		t.Fatalf("codes and journals must keep their names: %q, %v", plan.Steps, err)

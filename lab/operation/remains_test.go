@@ -8,7 +8,6 @@ import (
 	"testing"
 
 	"github.com/etcdrill/etcdrill/lab"
-	"github.com/etcdrill/etcdrill/lab/inspect/survey"
 	"github.com/etcdrill/etcdrill/lab/operation"
 )
 
@@ -21,13 +20,6 @@ type process struct {
 func (p *process) State(context.Context) (lab.ServiceState, error) {
 	return lab.ServiceState{Running: p.running}, nil
 }
-
-// oneStep is an operation with a given step.
-type oneStep struct{ step operation.Step }
-
-func (*oneStep) Decide(context.Context, *lab.Env, *survey.Reader) error { return nil }
-
-func (o *oneStep) Steps(*lab.Env) ([]operation.Step, error) { return []operation.Step{o.step}, nil }
 
 func TestUndoneIsSaidOnlyAfterLooking(t *testing.T) {
 	p := &process{}
@@ -50,7 +42,7 @@ func TestUndoneIsSaidOnlyAfterLooking(t *testing.T) {
 			return errors.New("it doesn't serve")
 		}
 
-		said := fmt.Sprint(operation.Run(t.Context(), e, "start", &oneStep{step}, operation.Options{}))
+		said := fmt.Sprint(operation.Run(t.Context(), e, "start", fixed{[]operation.Step{step}}, operation.Options{}))
 		if !strings.Contains(said, want) || strings.Contains(said, "were undone") == strings.Contains(said, "etcdrill recover --lab test") {
 			t.Errorf("want %q, got: %s", want, said)
 		}

@@ -3,9 +3,7 @@ package recovery_test
 import (
 	"context"
 	"errors"
-	"os"
 	"path"
-	"path/filepath"
 	"strings"
 	"testing"
 	"time"
@@ -13,6 +11,7 @@ import (
 	clientv3 "go.etcd.io/etcd/client/v3"
 
 	"github.com/etcdrill/etcdrill/drivers/local/labtest"
+	"github.com/etcdrill/etcdrill/fixtures/testenv"
 	"github.com/etcdrill/etcdrill/lab"
 	"github.com/etcdrill/etcdrill/lab/etcd"
 	"github.com/etcdrill/etcdrill/lab/operation"
@@ -29,15 +28,15 @@ type bench struct {
 
 func up(t *testing.T, members, spares int) *bench {
 	t.Helper()
+	return upWith(t, members, spares, nil)
+}
+
+func upWith(t *testing.T, members, spares int, change func(*lab.Spec)) *bench {
+	t.Helper()
 	if testing.Short() {
 		t.Skip("starts etcd")
 	}
-	return &bench{Lab: labtest.Up(t, members, spares, nil), t: t}
-}
-
-func (b *bench) put(key, value string) {
-	b.t.Helper()
-	b.Put(b.t, key, value)
+	return &bench{Lab: labtest.Up(t, members, spares, change), t: t}
 }
 
 // lock writes a key with a lease of so many seconds.
@@ -54,31 +53,39 @@ func (b *bench) lock(key string, seconds int64) (id clientv3.LeaseID) {
 	return id
 }
 
-func (b *bench) has(key, want string) {
-	b.t.Helper()
-	b.Has(b.t, key, want)
-}
-
 // knows waits until a node has applied a value itself. A survivor keeps what it
 // has written down as committed (FE18), and that is with the next entry.
 func (b *bench) knows(node int, key, want string) {
 	b.t.Helper()
-	ctx, cancel := context.WithTimeout(b.t.Context(), 15*time.Second)
-	defer cancel()
-	cli, err := etcd.Client(b.Cluster, b.Nodes[node])
-	if err != nil {
-		b.t.Fatal(err)
-	}
-	defer func() { _ = cli.Close() }()
-	err = lab.Until(ctx, b.Nodes[node].Name+" to know "+key, func(ctx context.Context) error {
+	cli := labtest.Connect(b.t, b.Cluster, b.Nodes[node])
+	testenv.Until(b.t, 15*time.Second, b.Nodes[node].Name+" to know "+key, func(ctx context.Context) error {
 		r, err := cli.Get(ctx, key, clientv3.WithSerializable())
 		if err == nil && (len(r.Kvs) == 0 || string(r.Kvs[0].Value) != want) {
 			err = errors.New("it does not")
 		}
 		return err
 	})
-	if err != nil {
-		b.t.Fatal(err)
+}
+
+func (b *bench) etcdctl(m *lab.Node, args ...string) string {
+	b.t.Helper()
+	out, err := etcd.Tool(b.t.Context(), b.Env, m, "etcdctl", args...)
+	testenv.Must(b.t, err)
+	return string(out.Stdout)
+}
+
+// onHost runs a command on the host of a node, and returns its output.
+func (b *bench) onHost(m *lab.Node, argv ...string) string {
+	b.t.Helper()
+	out, err := m.Host.Run(b.t.Context(), lab.Cmd{Argv: argv})
+	testenv.Must(b.t, err)
+	return string(out.Stdout)
+}
+
+func (b *bench) kill(nodes ...*lab.Node) {
+	b.t.Helper()
+	for _, m := range nodes {
+		testenv.Must(b.t, m.Etcd.Signal(b.t.Context(), "KILL"))
 	}
 }
 
@@ -86,18 +93,9 @@ func (b *bench) knows(node int, key, want string) {
 func (b *bench) snapshot(node int, file string) (here string) {
 	b.t.Helper()
 	m := b.Nodes[node]
-	if _, err := etcd.Tool(b.t.Context(), b.Env, m, "etcdctl", "snapshot", "save", path.Join(m.Host.Dir(), file)); err != nil {
-		b.t.Fatal(err)
-	}
-	data, err := lab.ReadFile(b.t.Context(), m.Host, file)
-	if err != nil {
-		b.t.Fatal(err)
-	}
-	here = filepath.Join(b.t.TempDir(), file)
-	if err := os.WriteFile(here, data, 0o600); err != nil {
-		b.t.Fatal(err)
-	}
-	return here
+	there := path.Join(m.Host.Dir(), file)
+	b.etcdctl(m, "snapshot", "save", there)
+	return testenv.TempFile(b.t, file, testenv.ReadFile(b.t, there))
 }
 
 // cluster is the id of the one cluster that serves, and how many vote in it.
@@ -105,6 +103,14 @@ func (b *bench) cluster() (uint64, int) {
 	b.t.Helper()
 	l := b.ListMembers(b.t)
 	return l.Cluster, l.Voters()
+}
+
+// serves wants the one cluster that serves to have an id, and so many voters.
+func (b *bench) serves(id uint64, voters int) {
+	b.t.Helper()
+	if now, n := b.cluster(); now != id || n != voters {
+		b.t.Errorf("cluster %x serves with %d voters, want %x with %d", now, n, id, voters)
+	}
 }
 
 func (b *bench) run(op *restore.Restore, o operation.Options) error {

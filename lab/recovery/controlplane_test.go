@@ -22,16 +22,16 @@ func TestRestoreComparesEncryptionKeys(t *testing.T) {
 	b := up(t, 1, 0)
 	const secret = "/registry/secrets/shop/password"
 	oldKey, newKey, nonce := [32]byte{1}, [32]byte{2}, [24]byte{3}
-	b.put(secret, "k8s:enc:kms:v2:vault:x")
+	b.Put(t, secret, "k8s:enc:kms:v2:vault:x")
 	save := func(label string) {
 		if _, _, err := (&backup.SaveSnapshot{Label: label, NoBoot: true}).Do(t.Context(), b.Env); err != nil {
 			t.Fatal(err)
 		}
 	}
 	save("kms")
-	b.put(secret, "k8s:enc:secretbox:v1:key1:"+string(secretbox.Seal(nonce[:], []byte("k8s\x00"), &nonce, &oldKey)))
+	b.Put(t, secret, "k8s:enc:secretbox:v1:key1:"+string(secretbox.Seal(nonce[:], []byte("k8s\x00"), &nonce, &oldKey)))
 	save("old") // its history has the value of the KMS, which must not count
-	b.put(secret, "overwritten")
+	b.Put(t, secret, "overwritten")
 	config := func(key [32]byte) string {
 		return fmt.Sprintf("resources: [{resources: [secrets], providers: [{secretbox: {keys: [{name: key1, secret: %q}]}}]}]", base64.StdEncoding.EncodeToString(key[:]))
 	}

@@ -4,14 +4,15 @@ import (
 	"context"
 	"errors"
 	"os"
-	"path/filepath"
 	"slices"
 	"strings"
 	"testing"
 
 	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
+	clientv3 "go.etcd.io/etcd/client/v3"
 
 	"github.com/etcdrill/etcdrill/drivers/local/labtest"
+	"github.com/etcdrill/etcdrill/fixtures/testenv"
 	"github.com/etcdrill/etcdrill/lab"
 	"github.com/etcdrill/etcdrill/lab/backup"
 	"github.com/etcdrill/etcdrill/lab/etcd"
@@ -43,6 +44,7 @@ type faultCase struct {
 // faultCases has the situations by operation. TestEveryOperationHasFaultCase keeps it complete.
 func faultCases() map[string][]faultCase {
 	kubeadm := func(s *lab.Spec) { s.Kube = lab.Kubernetes{ControlPlanes: 1, Kubeadm: true} }
+	fill := func(f *faultyLab) { fillQuota(f.t, f.client, 256<<10) }
 	return map[string][]faultCase{
 		"restore": {
 			{members: 2, prepare: saveSnapshot, args: "file=first store=INPUT force=true"},
@@ -66,7 +68,7 @@ func faultCases() map[string][]faultCase {
 		"unsuspend":       {{members: 3, args: "member=m3", once: true, prepare: func(f *faultyLab) { f.kill("m3") }}},
 		"rolling-restart": {{members: 3, args: "member=m2,m3", prepare: func(f *faultyLab) { f.lead("m3") }}},
 		"defrag-all":      {{members: 3, args: "member=m3 gain=0", prepare: func(f *faultyLab) { f.lead("m3") }}},
-		"free-space":      {{members: 1, once: true, spec: func(s *lab.Spec) { s.Quota = 4 << 20 }, prepare: fillQuota}},
+		"free-space":      {{members: 1, once: true, spec: func(s *lab.Spec) { s.Quota = 4 << 20 }, prepare: fill}},
 		"repair":          {{members: 3, once: true, args: "member=m3 force=true stay-away=100ms"}},
 		"switch": {
 			{variant: "stretch", members: 1, spares: 1, args: "to=m2"},
@@ -88,22 +90,15 @@ func TestEveryOperationHasFaultCase(t *testing.T) {
 	}
 }
 
-func (f *faultyLab) must(err error) {
-	f.t.Helper()
-	if err != nil {
-		f.t.Fatal(err)
-	}
-}
-
 func (f *faultyLab) node(name string) *lab.Node {
 	m, err := f.Node(name)
-	f.must(err)
+	testenv.Must(f.t, err)
 	return m
 }
 
 func (f *faultyLab) kill(names ...string) {
 	for _, name := range names {
-		f.must(f.node(name).Etcd.Signal(f.t.Context(), "KILL"))
+		testenv.Must(f.t, f.node(name).Etcd.Signal(f.t.Context(), "KILL"))
 	}
 }
 
@@ -112,37 +107,38 @@ func (f *faultyLab) wipe(name string) {
 	f.kill(name)
 	m := f.node(name)
 	_, err := m.Host.Run(f.t.Context(), lab.Cmd{Argv: []string{"rm", "-r", m.Etcd.DataDir}})
-	f.must(err)
+	testenv.Must(f.t, err)
 }
 
 func destroyDatabase(f *faultyLab) {
 	f.kill("m1")
 	m := f.node("m1")
-	f.must(m.Host.Put(f.t.Context(), datadir.DatabasePath(m.Etcd.DataDir), 0o600, strings.NewReader(strings.Repeat("garbage ", 4096))))
+	garbage := strings.NewReader(strings.Repeat("garbage ", 4096))
+	testenv.Must(f.t, m.Host.Put(f.t.Context(), datadir.DatabasePath(m.Etcd.DataDir), 0o600, garbage))
 }
 
 func saveSnapshot(f *faultyLab) {
 	_, _, err := (&backup.SaveSnapshot{Label: "first", Store: f.input, NoBoot: true}).Do(f.t.Context(), f.Env)
-	f.must(err)
+	testenv.Must(f.t, err)
 }
 
 func saveBackup(f *faultyLab) {
 	_, _, err := (&backup.Save{Label: "first", Store: f.input, NoBoot: true}).Do(f.t.Context(), f.Env)
-	f.must(err)
+	testenv.Must(f.t, err)
 }
 
 func renumber(f *faultyLab) {
 	r := &fault.Renumber{}
-	f.must(labtest.Fill(r))
+	testenv.Must(f.t, labtest.Fill(r))
 	r.Member.Names = f.Names()
-	f.must(r.Inject(f.t.Context(), f.Env))
+	testenv.Must(f.t, r.Inject(f.t.Context(), f.Env))
 }
 
 // mislist lists m3 at its health port, where no peer answers.
 func mislist(f *faultyLab) {
 	f.lead("m1")
 	m := f.node("m3")
-	f.must(etcd.UpdateMember(f.t.Context(), f.Env, m, m.Etcd.HealthURL))
+	testenv.Must(f.t, etcd.UpdateMember(f.t.Context(), f.Env, m, m.Etcd.HealthURL))
 }
 
 func newRelisting(f *faultyLab) operation.Operation {
@@ -166,21 +162,16 @@ func checkListed(f *faultyLab, done bool) {
 	}
 }
 
-func fillQuota(f *faultyLab) {
+// fillQuota writes values of a size to one key, until etcd refuses that.
+func fillQuota(t *testing.T, cli *clientv3.Client, size int) {
 	for range 100 {
-		_, err := f.client.Put(f.t.Context(), "large", strings.Repeat("x", 256<<10))
+		_, err := cli.Put(t.Context(), "large", strings.Repeat("x", size))
 		if errors.Is(err, rpctypes.ErrNoSpace) {
 			return
 		}
-		f.must(err)
+		testenv.Must(t, err)
 	}
-	f.t.Fatal("the quota was not reached")
+	t.Fatal("the quota was not reached")
 }
 
-func copyBuild(f *faultyLab) {
-	data, err := os.ReadFile(filepath.Join(f.Nodes[0].Etcd.Bin, "etcd"))
-	f.must(err)
-	etcd := filepath.Join(f.input, "etcd")
-	f.must(os.WriteFile(etcd, slices.Concat(data, []byte("another build")), 0o700))
-	f.must(errors.Join(os.Link(etcd, etcd+"ctl"), os.Link(etcd, etcd+"utl")))
-}
+func copyBuild(f *faultyLab) { otherBuild(f.t, f.Nodes[0], f.input) }

@@ -67,13 +67,13 @@ func TestOperationsSurviveFailingHosts(t *testing.T) {
 func (f *faultyLab) explore(runs *int) (more bool) {
 	if f.down { // otherwise the plan depends on who leads
 		op := f.newOperation()
-		f.must(op.Decide(f.t.Context(), f.Env, survey.New(f.Env)))
+		testenv.Must(f.t, op.Decide(f.t.Context(), f.Env, survey.New(f.Env)))
 		if late, ok := op.(operation.LateBackup); ok {
 			late.TakeOverBackup()
 		}
 		steps, err := op.Steps(f.Env)
-		f.must(err)
-		f.dryRun = nameSteps(steps)
+		testenv.Must(f.t, err)
+		f.dryRun = recovery.StepNames(steps)
 	}
 	for n := 1; ; n++ {
 		*runs++
@@ -93,7 +93,7 @@ func (f *faultyLab) explore(runs *int) (more bool) {
 		if done || changed && (f.once || n > 20) {
 			if !done && f.down { // the writes can be read only after it
 				_, err := f.command(nil, "operation", f.perform)
-				f.must(err)
+				testenv.Must(f.t, err)
 				f.verify(true)
 			}
 			return true
@@ -116,7 +116,7 @@ func (f *faultyLab) trial() (changed, done bool) {
 	if err != nil && !injected {
 		f.fail("it failed by itself: %v", err)
 	}
-	f.must(os.Rename(f.input, f.input+".gone"))
+	testenv.Must(f.t, os.Rename(f.input, f.input+".gone"))
 	for open := f.unfinished(); open != nil; open = f.unfinished() {
 		if !errors.Is(err, errKilled) && !errors.As(err, new(*operation.LossError)) && !strings.Contains(fmt.Sprint(err), "`resume`") {
 			f.fail("%s, and the message doesn't say how to continue", open)
@@ -126,7 +126,7 @@ func (f *faultyLab) trial() (changed, done bool) {
 		}
 		err = f.finish(*open)
 	}
-	f.must(os.Rename(f.input+".gone", f.input))
+	testenv.Must(f.t, os.Rename(f.input+".gone", f.input))
 
 	journals := f.journals()[len(before):]
 	if len(journals) == 0 {
@@ -153,15 +153,8 @@ func (f *faultyLab) newOperation() operation.Operation {
 		return f.build(f)
 	}
 	op := f.kind.New()
-	f.must(labtest.Fill(op, strings.Fields(strings.ReplaceAll(f.args, "INPUT", f.input))...))
+	testenv.Must(f.t, labtest.Fill(op, strings.Fields(strings.ReplaceAll(f.args, "INPUT", f.input))...))
 	return op
-}
-
-func nameSteps(steps []operation.Step) (names []string) {
-	for _, s := range steps {
-		names = append(names, s.Name)
-	}
-	return names
 }
 
 func (f *faultyLab) perform(ctx context.Context, e *lab.Env, o operation.Options) error {
@@ -203,12 +196,12 @@ func (f *faultyLab) finish(open operation.State) error {
 // command runs a command as a process of its own would. injected says whether a call to a host has failed.
 func (f *faultyLab) command(at *points, name string, do func(context.Context, *lab.Env, operation.Options) error) (injected bool, err error) {
 	c, err := f.driver.Open(f.t.Context(), f.ID)
-	f.must(err)
+	testenv.Must(f.t, err)
 	var journals map[string][]byte // at its death
 	p := &process{points: at, failed: f.waitForWrite, kill: func() { journals = readFiles(operation.JournalDir(c)) }}
 	p.intercept(c)
 	eyes := &etcd.Observer{}
-	defer func() { f.must(eyes.Close()) }()
+	defer func() { testenv.Must(f.t, eyes.Close()) }()
 	noBackupFirst := func(context.Context, *lab.Env) error { return nil } // only one that is a step is saved
 	options := operation.Options{Wrap: p.wrap, Backup: noBackupFirst, BackupMayFollow: true}
 	err = do(f.t.Context(), &lab.Env{Cluster: c, Observe: eyes.Look}, options)
@@ -218,9 +211,9 @@ func (f *faultyLab) command(at *points, name string, do func(context.Context, *l
 	if p.dead { // it wrote nothing more
 		for file := range readFiles(operation.JournalDir(c)) {
 			if data, was := journals[file]; was {
-				f.must(os.WriteFile(file, data, 0o600))
+				testenv.Must(f.t, os.WriteFile(file, data, 0o600))
 			} else {
-				f.must(os.Remove(file))
+				testenv.Must(f.t, os.Remove(file))
 			}
 		}
 		err = errKilled
@@ -243,13 +236,13 @@ func readFiles(dir string) map[string][]byte {
 
 func (f *faultyLab) journals() []operation.State {
 	all, err := operation.List(f.Cluster)
-	f.must(err)
+	testenv.Must(f.t, err)
 	return all
 }
 
 func (f *faultyLab) unfinished() *operation.State {
 	open, err := operation.Unfinished(f.Cluster)
-	f.must(err)
+	testenv.Must(f.t, err)
 	return open
 }
 
@@ -257,7 +250,7 @@ func (f *faultyLab) unfinished() *operation.State {
 func (f *faultyLab) begun(journals []operation.State) (steps []string) {
 	for _, j := range journals {
 		records, err := lab.ReadLines[operation.Record](filepath.Join(operation.JournalDir(f.Cluster), j.ID+".ndjson"))
-		f.must(err)
+		testenv.Must(f.t, err)
 		for _, r := range records {
 			if r.Mark == "begin" {
 				steps = append(steps, r.Step)
@@ -272,7 +265,7 @@ func (f *faultyLab) verifyPlan(journals []operation.State) {
 	if len(f.plans) != 1 {
 		f.fail("%d plans were confirmed, want 1", len(f.plans))
 	}
-	if got := nameSteps(f.plans[0]); f.dryRun != nil && !slices.Equal(got, f.dryRun) {
+	if got := recovery.StepNames(f.plans[0]); f.dryRun != nil && !slices.Equal(got, f.dryRun) {
 		f.fail("a failed call has changed the plan to %q, from %q", got, f.dryRun)
 	}
 	for i, step := range f.begun(journals) {

@@ -2,7 +2,6 @@ package recovery_test
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"math/rand/v2"
 	"os"
@@ -57,10 +56,10 @@ type write struct {
 func (f *faultyLab) with(do func()) {
 	t, c := f.t, f.faultCase
 	root, err := os.MkdirTemp("", "faults") // t.TempDir is too long for sockets
-	f.must(err)
-	defer func() { f.must(os.RemoveAll(root)) }()
+	testenv.Must(f.t, err)
+	defer func() { testenv.Must(f.t, os.RemoveAll(root)) }()
 	f.input = filepath.Join(root, "input")
-	f.must(os.Mkdir(f.input, 0o700))
+	testenv.Must(f.t, os.Mkdir(f.input, 0o700))
 
 	var spec lab.Spec
 	drill.Defaults(&spec)
@@ -80,21 +79,21 @@ func (f *faultyLab) with(do func()) {
 		c.spec(&spec)
 	}
 	f.driver, err = drivers.New(driver, drivers.Options{Root: root, Binary: os.Getenv("ETCDRILL_BINARY"), KindConfig: os.Getenv("ETCDRILL_KIND_CONFIG")})
-	f.must(err)
+	testenv.Must(f.t, err)
 	cluster, err := f.driver.Up(t.Context(), id, spec)
-	f.must(err)
+	testenv.Must(f.t, err)
 	eyes := &etcd.Observer{}
 	f.Env = &lab.Env{Cluster: cluster, Observe: eyes.Look, Owner: "test"}
-	defer func() { f.must(errors.Join(eyes.Close(), f.driver.Down(t.Context(), id))) }()
+	defer func() { testenv.Must(f.t, eyes.Close(), f.driver.Down(t.Context(), id)) }()
 	f.client, err = etcd.Client(cluster)
-	f.must(err)
+	testenv.Must(f.t, err)
 	writing, stop := context.WithCancel(t.Context())
 	var writer sync.WaitGroup
 	writer.Go(func() { f.write(writing) })
 	defer func() {
 		stop()
 		writer.Wait()
-		f.must(f.client.Close())
+		testenv.Must(f.t, f.client.Close())
 	}()
 	f.eventually("a first write", func(context.Context) error {
 		if len(f.writes()) == 0 {
@@ -153,7 +152,7 @@ func (f *faultyLab) waitForWrite() {
 func (f *faultyLab) running() (names []string) {
 	for _, m := range f.Nodes {
 		st, err := m.Etcd.State(f.t.Context())
-		f.must(err)
+		testenv.Must(f.t, err)
 		if st.Running {
 			names = append(names, m.Name)
 		}
@@ -188,7 +187,7 @@ func (f *faultyLab) readDisks(ctx context.Context) string {
 		// The rest of a WAL is zeros, which take long to search.
 		const script = `find "$1" -name '*.wal' -exec head -qc 4000000 {} + | tr -d '\000' | grep -ao 'acked/[0-9]*\.' || :`
 		out, err := m.Host.Run(ctx, lab.Cmd{Argv: []string{"sh", "-c", script, "sh", m.Etcd.DataDir}})
-		f.must(err)
+		testenv.Must(f.t, err)
 		found.Write(out.Stdout)
 	}
 	return found.String()

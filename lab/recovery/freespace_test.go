@@ -23,10 +23,7 @@ import (
 // Live keys fill the quota, so compaction frees next to nothing.
 func TestFreeSpaceFullOfLiveKeys(t *testing.T) {
 	t.Parallel()
-	if testing.Short() {
-		t.Skip("starts etcd")
-	}
-	b := &bench{Lab: labtest.Up(t, 1, 0, func(s *lab.Spec) { s.Quota, s.Flags = 4<<20, map[string]string{"bcrypt-cost": "4"} }), t: t}
+	b := upWith(t, 1, 0, func(s *lab.Spec) { s.Quota, s.Flags = 4<<20, map[string]string{"bcrypt-cost": "4"} })
 	b.Client(t, func(ctx context.Context, cli *clientv3.Client) error {
 		for i := range 10 {
 			if _, err := cli.Put(ctx, fmt.Sprintf("/registry/events/ns%d/event", i), strings.Repeat("x", 370<<10)); err != nil {
@@ -103,5 +100,5 @@ func TestFreeSpaceFullOfLiveKeys(t *testing.T) {
 	if err := freeSpace(operation.Options{}); err != nil {
 		t.Fatal(err)
 	}
-	b.put("large", strings.Repeat("x", 1<<20))
+	b.Put(t, "large", strings.Repeat("x", 1<<20))
 }

@@ -8,7 +8,6 @@ import (
 	"testing"
 	"time"
 
-	"github.com/etcdrill/etcdrill/drivers/local/labtest"
 	"github.com/etcdrill/etcdrill/lab"
 	"github.com/etcdrill/etcdrill/lab/etcd"
 	"github.com/etcdrill/etcdrill/lab/operation"
@@ -28,7 +27,7 @@ func TestNewMemberLacksNothingAfterItsReplay(t *testing.T) {
 	for refused, question := range map[string]string{"put color blue": "get color", "role add blue": "role list"} {
 		t.Run(refused, func(t *testing.T) {
 			t.Parallel()
-			b := labtest.Up(t, 1, 1, func(s *lab.Spec) {
+			b := upWith(t, 1, 1, func(s *lab.Spec) {
 				s.Etcd = filepath.Join(museum, "v3.5.35")
 				s.TLS = "off"
 				s.Flags = map[string]string{"strict-reconfig-check": "false", "bcrypt-cost": "4"}
@@ -37,12 +36,9 @@ func TestNewMemberLacksNothingAfterItsReplay(t *testing.T) {
 			defer cancel()
 			etcdctl := func(m *lab.Node, command string) string {
 				t.Helper()
-				out, err := etcd.Tool(ctx, b.Env, m, "etcdctl", strings.Fields(command)...)
-				if err != nil {
-					t.Fatal(err)
-				}
+				out := b.etcdctl(m, strings.Fields(command)...)
 				time.Sleep(300 * time.Millisecond) // The first member commits each change by itself, so the bug spares it.
-				return string(out.Stdout)
+				return out
 			}
 
 			first := b.Nodes[0]

@@ -12,6 +12,7 @@ import (
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 	clientv3 "go.etcd.io/etcd/client/v3"
 
+	"github.com/etcdrill/etcdrill/fixtures/testenv"
 	"github.com/etcdrill/etcdrill/lab"
 	"github.com/etcdrill/etcdrill/lab/backup"
 	"github.com/etcdrill/etcdrill/lab/etcd"
@@ -25,16 +26,15 @@ import (
 
 func (b *bench) deleteFiles(m *lab.Node) {
 	b.t.Helper()
-	_, err := m.Host.Run(b.t.Context(), lab.Cmd{Argv: []string{"find", m.Etcd.DataDir, "-type", "f", "-delete"}})
-	b.must(err)
+	b.onHost(m, "find", m.Etcd.DataDir, "-type", "f", "-delete")
 }
 
 // loseSecond leaves the first of two members without a quorum.
 func (b *bench) loseSecond() {
 	b.t.Helper()
-	b.must(b.Nodes[1].Etcd.Signal(b.t.Context(), "KILL"))
+	b.kill(b.Nodes[1])
 	b.deleteFiles(b.Nodes[1])
-	b.must(lab.Until(b.t.Context(), "m1 to lose its leader", func(ctx context.Context) error {
+	testenv.Must(b.t, lab.Until(b.t.Context(), "m1 to lose its leader", func(ctx context.Context) error {
 		if s := b.Look(ctx)[0]; s.Leader != "" {
 			return fmt.Errorf("it follows %s", s.Leader)
 		}
@@ -54,7 +54,7 @@ func TestMemberOnDeletedFilesIsSavedAndNeverStopped(t *testing.T) {
 	t.Parallel()
 	b := up(t, 2, 0)
 	night := b.snapshot(0, "night.db")
-	b.put("newer", "1")
+	b.Put(t, "newer", "1")
 	b.knows(0, "newer", "1")
 	b.loseSecond()
 	b.deleteFiles(b.Nodes[0])
@@ -70,31 +70,21 @@ func TestMemberOnDeletedFilesIsSavedAndNeverStopped(t *testing.T) {
 
 	// What the refusal advises.
 	name, _, err := (&backup.SaveSnapshot{Member: "m1", Survivor: true}).Do(t.Context(), b.Env)
-	b.must(err)
-	b.must(b.Nodes[0].Etcd.Stop(t.Context()))
-	b.must(b.run(&restore.Restore{File: name}, operation.Options{}))
-	b.has("newer", "1")
-}
-
-// brokenHost has a tool that fails.
-type brokenHost struct {
-	lab.Host
-	tool, way string
-}
-
-func (h brokenHost) Run(ctx context.Context, c lab.Cmd) (lab.Output, error) {
-	return h.Host.Run(ctx, breakTool(c, h.tool, h.way))
+	testenv.Must(t, err)
+	testenv.Must(t, b.Nodes[0].Etcd.Stop(t.Context()))
+	testenv.Must(t, b.run(&restore.Restore{File: name}, operation.Options{}))
+	b.Has(t, "newer", "1")
 }
 
 func TestFailedReadIsNeverAnotherAnswer(t *testing.T) {
 	t.Parallel()
 	b := up(t, 1, 0)
-	b.put("color", "blue")
+	b.Put(t, "color", "blue")
 	ctx := t.Context()
-	b.must(b.Nodes[0].Etcd.Stop(ctx))
+	testenv.Must(t, b.Nodes[0].Etcd.Stop(ctx))
 	sound := *b.Nodes[0]
 	sound.Etcd.Bin = "" // as before the question, when the host doesn't have etcdrill yet
-	b.must(os.Truncate(filepath.Join(datadir.UsualWAL(sound.Etcd.DataDir), "0000000000000000-0000000000000000.wal"), 1<<20))
+	testenv.Must(t, os.Truncate(filepath.Join(datadir.UsualWAL(sound.Etcd.DataDir), "0000000000000000-0000000000000000.wal"), 1<<20))
 
 	readers := map[string]func(*lab.Node) (any, error){
 		"identity": func(m *lab.Node) (any, error) { return datadir.StoredIdentities(ctx, m, m.Etcd.DataDir) },
@@ -113,10 +103,12 @@ func TestFailedReadIsNeverAnotherAnswer(t *testing.T) {
 	}
 	for name, read := range readers {
 		want, err := read(&sound)
-		b.must(err)
+		testenv.Must(t, err)
 		for _, tool := range listReadingTools() {
 			broken := sound
-			broken.Host = brokenHost{Host: sound.Host, tool: tool, way: byMissingTool}
+			broken.Host = troubled{Host: sound.Host, run: func(ctx context.Context, c lab.Cmd) (lab.Output, error) {
+				return sound.Host.Run(ctx, breakTool(c, tool, byMissingTool))
+			}}
 			if got, err := read(&broken); err == nil && fmt.Sprint(got) != fmt.Sprint(want) {
 				t.Errorf("%s without %s: %v, want %v or an error", name, tool, got, want)
 			}
@@ -128,26 +120,23 @@ func TestRebuildIsRefusedBeforeTheQuestion(t *testing.T) {
 	t.Parallel()
 	for refusal, prepare := range map[string]func(*bench){
 		"could not log in": func(b *bench) {
-			for _, command := range []string{"user add root:secret", "auth enable"} {
-				_, err := etcd.Tool(b.t.Context(), b.Env, b.Nodes[0], "etcdctl", strings.Fields(command)...)
-				b.must(err)
-			}
-			b.must(etcd.SaveLogin(b.Dir, etcd.Login{User: "root", Password: "mistyped"}))
+			b.etcdctl(b.Nodes[0], "user", "add", "root:secret")
+			b.etcdctl(b.Nodes[0], "auth", "enable")
+			testenv.Must(t, etcd.SaveLogin(b.Dir, etcd.Login{User: "root", Password: "mistyped"}))
 		},
 		"etcd would refuse all writes": func(b *bench) {
-			b.put("large", strings.Repeat("x", 1<<20))
-			b.put("last", "1")
+			b.Put(t, "large", strings.Repeat("x", 1<<20))
+			b.Put(t, "last", "1")
 			b.knows(0, "last", "1")
 			const lower = `sed -i.old /^quota-backend-bytes/d "$0" && echo 'quota-backend-bytes: 500000' >>"$0"`
-			_, err := b.Nodes[1].Host.Run(b.t.Context(), lab.Cmd{Argv: []string{"sh", "-c", lower, b.Nodes[1].Etcd.Config}})
-			b.must(err)
+			b.onHost(b.Nodes[1], "sh", "-c", lower, b.Nodes[1].Etcd.Config)
 		},
 	} {
 		t.Run(refusal, func(t *testing.T) {
 			t.Parallel()
 			b := up(t, 2, 0)
 			prepare(b)
-			b.must(b.Nodes[0].Etcd.Stop(t.Context()))
+			testenv.Must(t, b.Nodes[0].Etcd.Stop(t.Context()))
 			b.loseSecond()
 			_, err := b.planQuorum()
 			b.refused(err, refusal)
@@ -164,7 +153,7 @@ func TestRebuildFromAlarmedMemberNeedsConsentToLoss(t *testing.T) {
 		return err
 	})
 	_, err := etcd.Alarms(t.Context(), b.Env, b.Nodes[0]) // so that it has applied the alarm
-	b.must(err)
+	testenv.Must(t, err)
 	b.loseSecond()
 	if plan, err := b.planQuorum(); err != nil || !strings.Contains(plan.Loss.String(), "CORRUPT") {
 		t.Errorf("it gives up %q: %v", plan.Loss, err)

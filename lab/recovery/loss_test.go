@@ -8,6 +8,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/etcdrill/etcdrill/fixtures/testenv"
 	"github.com/etcdrill/etcdrill/lab"
 	"github.com/etcdrill/etcdrill/lab/backup"
 	"github.com/etcdrill/etcdrill/lab/etcd"
@@ -16,13 +17,6 @@ import (
 	"github.com/etcdrill/etcdrill/lab/recovery/quorum"
 	"github.com/etcdrill/etcdrill/lab/recovery/restore"
 )
-
-func (b *bench) must(err error) {
-	b.t.Helper()
-	if err != nil {
-		b.t.Fatal(err)
-	}
-}
 
 // says wants an error with all the texts.
 func (b *bench) says(err error, texts ...string) {
@@ -38,7 +32,7 @@ func (b *bench) says(err error, texts ...string) {
 func (b *bench) onlyKept() string {
 	b.t.Helper()
 	plan, err := (&recovery.Discard{}).Plan(b.t.Context(), b.Env)
-	b.must(err)
+	testenv.Must(b.t, err)
 	return plan.Loss.String()
 }
 
@@ -50,7 +44,7 @@ func TestRollbackKeepsWritesOfRestoredCluster(t *testing.T) {
 	t.Parallel()
 	b := up(t, 1, 0)
 	saved := b.snapshot(0, "first.db")
-	b.put("old", "1")
+	b.Put(t, "old", "1")
 	rollback := func(o operation.Options) error {
 		return operation.Rollback(t.Context(), b.Env, recovery.Operations(), o)
 	}
@@ -60,20 +54,20 @@ func TestRollbackKeepsWritesOfRestoredCluster(t *testing.T) {
 		if err := call(ctx); err != nil || what != "verify: start m1" {
 			return err
 		}
-		b.put("order/1", "paid")
+		b.Put(t, "order/1", "paid")
 		return errors.New("one read failed")
 	}})
 	b.says(err, "one read failed", "was not rolled back", `"order/1"`, "`resume`")
-	b.has("order/1", "paid")
+	b.Has(t, "order/1", "paid")
 
 	var loss *operation.LossError
 	if err := rollback(operation.Options{}); !errors.As(err, &loss) || !strings.Contains(loss.Writes, `"order/1"`) {
 		t.Fatalf("a rollback without a confirmation: %v", err)
 	}
-	b.has("order/1", "paid")
+	b.Has(t, "order/1", "paid")
 
-	b.must(rollback(operation.Options{ConfirmLoss: func(string) error { return nil }}))
-	b.has("old", "1")
+	testenv.Must(t, rollback(operation.Options{ConfirmLoss: func(string) error { return nil }}))
+	b.Has(t, "old", "1")
 	if only := b.onlyKept(); !strings.Contains(only, `changes of 1 key ("order/1")`) {
 		t.Errorf("the kept data has %q, want order/1", only)
 	}
@@ -83,16 +77,16 @@ func TestRollbackEndsBesideAMemberThatHasMadeData(t *testing.T) {
 	t.Parallel()
 	b := up(t, 3, 0)
 	saved := b.snapshot(0, "first.db")
-	b.put("old", "1")
+	b.Put(t, "old", "1")
 	empty := b.Nodes[2]
 	data := empty.Etcd.DataDir + "/member"
 	away := empty.Host.Dir() + "/away"
-	b.must(etcd.Stop(t.Context(), b.Env, empty))
-	b.must(os.Rename(data, away))
+	testenv.Must(t, etcd.Stop(t.Context(), b.Env, empty))
+	testenv.Must(t, os.Rename(data, away))
 
 	startOnceMore := func(ctx context.Context, what string, call func(context.Context) error) error {
 		if what == "verify: stop m1, m2, m3" {
-			b.must(os.Rename(away, data))
+			testenv.Must(t, os.Rename(away, data))
 		}
 		return call(ctx)
 	}
@@ -106,14 +100,14 @@ func TestRollbackEndsBesideAMemberThatHasMadeData(t *testing.T) {
 func TestDiscardNamesWritesThatRestoreGaveUp(t *testing.T) {
 	t.Parallel()
 	b := up(t, 1, 0)
-	b.put("saved", "1")
-	b.must(b.run(&restore.Restore{File: b.snapshot(0, "whole.db"), Force: true}, operation.Options{}))
+	b.Put(t, "saved", "1")
+	testenv.Must(t, b.run(&restore.Restore{File: b.snapshot(0, "whole.db"), Force: true}, operation.Options{}))
 	if only := b.onlyKept(); only != "" {
 		t.Errorf("the snapshot had everything, and the old data has %q", only)
 	}
 	saved := b.snapshot(0, "older.db")
-	b.put("later", "2")
-	b.must(b.run(&restore.Restore{File: saved, Force: true, Discard: true}, operation.Options{}))
+	b.Put(t, "later", "2")
+	testenv.Must(t, b.run(&restore.Restore{File: saved, Force: true, Discard: true}, operation.Options{}))
 	if only := b.onlyKept(); !strings.Contains(only, `changes of 1 key ("later")`) {
 		t.Errorf("the old data has %q, want the key later", only)
 	}
@@ -123,10 +117,10 @@ func TestRestoreEndsWithoutItsStore(t *testing.T) {
 	t.Parallel()
 	b := up(t, 1, 0)
 	store := t.TempDir() + "/store"
-	b.put("color", "blue")
+	b.Put(t, "color", "blue")
 	_, _, err := (&backup.Save{Store: store, NoBoot: true}).Do(t.Context(), b.Env)
-	b.must(err)
-	b.put("color", "green")
+	testenv.Must(t, err)
+	b.Put(t, "color", "green")
 	for _, c := range []struct {
 		end  func(context.Context, *lab.Env, operation.Table, operation.Options) error
 		want string
@@ -135,10 +129,10 @@ func TestRestoreEndsWithoutItsStore(t *testing.T) {
 		if !operation.WasCut(err) {
 			t.Fatal(err)
 		}
-		b.must(os.Rename(store, store+".gone"))
-		b.must(c.end(t.Context(), b.Env, recovery.Operations(), operation.Options{}))
-		b.has("color", c.want)
-		b.must(errors.Join(os.RemoveAll(store), os.Rename(store+".gone", store)))
+		testenv.Must(t, os.Rename(store, store+".gone"))
+		testenv.Must(t, c.end(t.Context(), b.Env, recovery.Operations(), operation.Options{}))
+		b.Has(t, "color", c.want)
+		testenv.Must(t, os.RemoveAll(store), os.Rename(store+".gone", store))
 	}
 }
 
@@ -146,13 +140,12 @@ func TestRecoverQuorumNamesBrokenLinks(t *testing.T) {
 	t.Parallel()
 	b := up(t, 2, 0)
 	old, _ := b.cluster()
-	b.must(errors.Join(b.Links.Set(t.Context(), "cut", "m1", "m2", lab.Rule{Drop: true}), b.Links.Set(t.Context(), "cut", "m2", "m1", lab.Rule{Drop: true})))
+	testenv.Must(t, b.Links.Set(t.Context(), "cut", "m1", "m2", lab.Rule{Drop: true}))
+	testenv.Must(t, b.Links.Set(t.Context(), "cut", "m2", "m1", lab.Rule{Drop: true}))
 	b.says(b.recoverQuorum("", operation.Options{}), "nothing was changed", "network", "m1 can't reach m2", "m2 can't reach m1")
-	b.must(b.Links.Clear(t.Context(), "cut"))
-	b.put("color", "blue")
-	if now, _ := b.cluster(); now != old {
-		t.Errorf("cluster %x became %x", old, now)
-	}
+	testenv.Must(t, b.Links.Clear(t.Context(), "cut"))
+	b.Put(t, "color", "blue")
+	b.serves(old, 2)
 }
 
 // silent is the process of a host that does not answer.
@@ -167,7 +160,7 @@ func TestRecoverQuorumKeepsToItsPlan(t *testing.T) {
 	b := up(t, 2, 0)
 	old, _ := b.cluster()
 	m1 := b.Nodes[0]
-	b.must(m1.Etcd.Signal(t.Context(), "KILL"))
+	b.kill(m1)
 
 	// No is no.
 	asked, no := 0, errors.New("no")
@@ -190,9 +183,9 @@ func TestRecoverQuorumKeepsToItsPlan(t *testing.T) {
 	err = b.recoverQuorum("m2", operation.Options{Wrap: func(ctx context.Context, what string, call func(context.Context) error) error {
 		if what == "decide" {
 			if decided++; decided == 2 {
-				b.must(m1.Etcd.Start(ctx))
-				b.put("order/1", "paid")
-				b.must(m1.Etcd.Signal(ctx, "KILL"))
+				testenv.Must(t, m1.Etcd.Start(ctx))
+				b.Put(t, "order/1", "paid")
+				testenv.Must(t, m1.Etcd.Signal(ctx, "KILL"))
 			}
 		}
 		return call(ctx)
@@ -200,29 +193,26 @@ func TestRecoverQuorumKeepsToItsPlan(t *testing.T) {
 	b.says(err, "all steps were undone", `"order/1"`)
 	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 	defer cancel()
-	b.must(errors.Join(m1.Etcd.Start(ctx), etcd.WaitReady(ctx, b.Cluster, b.Nodes...)))
-	b.has("order/1", "paid")
-	if now, _ := b.cluster(); now != old {
-		t.Errorf("cluster %x became %x", old, now)
-	}
+	testenv.Must(t, m1.Etcd.Start(ctx), etcd.WaitReady(ctx, b.Cluster, b.Nodes...))
+	b.Has(t, "order/1", "paid")
+	b.serves(old, 2)
 }
 
 // A restore without `force` gives up nothing, so it is refused if the last member has more than the snapshot.
 func TestLeasesUsersAndRolesCountAsWrites(t *testing.T) {
 	b := up(t, 2, 0)
-	b.put("color", "blue")
+	b.Put(t, "color", "blue")
 	file := b.snapshot(0, "s.db")
 	for _, args := range []string{"role add readers", "user add ann:secret", "lease grant 3600", "lease grant 5"} {
-		_, err := etcd.Tool(t.Context(), b.Env, b.Nodes[0], "etcdctl", strings.Fields(args)...)
-		b.must(err)
+		b.etcdctl(b.Nodes[0], strings.Fields(args)...)
 	}
 	for _, m := range b.Nodes {
-		b.must(etcd.Stop(t.Context(), b.Env, m))
+		testenv.Must(t, etcd.Stop(t.Context(), b.Env, m))
 	}
-	b.must(os.RemoveAll(b.Nodes[1].Etcd.DataDir))
+	testenv.Must(t, os.RemoveAll(b.Nodes[1].Etcd.DataDir))
 	b.says(b.run(&restore.Restore{File: file}, operation.Options{}), "3 writes", "auth role add", "auth user add", "lease grant")
 
-	b.must(b.recoverQuorum("", operation.Options{}))
+	testenv.Must(t, b.recoverQuorum("", operation.Options{}))
 	if notes := b.Notes(); !strings.Contains(notes, "the snapshot's 1 user and 1 role") {
 		t.Errorf("they were not checked afterwards:\n%s", notes)
 	}

@@ -7,6 +7,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/etcdrill/etcdrill/fixtures/testenv"
 	"github.com/etcdrill/etcdrill/lab"
 	"github.com/etcdrill/etcdrill/lab/etcd"
 	"github.com/etcdrill/etcdrill/lab/gate"
@@ -22,25 +23,16 @@ func TestOnlyCopy(t *testing.T) {
 	t.Parallel()
 	b := up(t, 3, 1)
 	old := b.Nodes[1:3]
-	each := func(nodes []*lab.Node, script string) {
+	restartOld := func(meanwhile string) {
 		t.Helper()
-		for _, m := range nodes {
-			if script != "" {
-				if err := m.Etcd.Stop(t.Context()); err != nil {
-					t.Fatal(err)
-				}
-				if _, err := m.Host.Run(t.Context(), lab.Cmd{Argv: []string{"sh", "-c", script, "sh", m.Etcd.DataDir}}); err != nil {
-					t.Fatal(err)
-				}
-			} else if err := m.Etcd.Start(t.Context()); err != nil {
-				t.Fatal(err)
-			}
+		for _, m := range old {
+			testenv.Must(t, m.Etcd.Stop(t.Context()))
+			b.onHost(m, "sh", "-c", meanwhile, "sh", m.Etcd.DataDir)
 		}
-		if script == "" {
-			if err := etcd.WaitReady(t.Context(), b.Cluster, nodes...); err != nil {
-				t.Fatal(err)
-			}
+		for _, m := range old {
+			testenv.Must(t, m.Etcd.Start(t.Context()))
 		}
+		testenv.Must(t, etcd.WaitReady(t.Context(), b.Cluster, old...))
 	}
 	named := func(text string) (s lab.Selector) { return lab.Selector{Text: text, Names: []string{text}} }
 	decide := func(op operation.Operation) string {
@@ -51,15 +43,14 @@ func TestOnlyCopy(t *testing.T) {
 		return ""
 	}
 
-	b.put("color", "blue")
-	each(old, `cp -a "$1/member" "$1.image"`)
-	each(old, "")
+	b.Put(t, "color", "blue")
+	restartOld(`cp -a "$1/member" "$1.image"`)
 
 	// m1 is down, and all that it has is on the others too. The last write is not yet known to be
 	// committed in its log.
-	b.put("last", "write")
+	b.Put(t, "last", "write")
 	b.knows(0, "last", "write")
-	each(b.Nodes[:1], "true")
+	testenv.Must(t, b.Nodes[0].Etcd.Stop(t.Context()))
 	replace := &members.Replace{Member: named("m1"), With: named("m4")}
 	if err := decide(replace); err != "" || len(replace.Decided.Only) > 0 {
 		t.Errorf("a member that has nothing alone: %s, %+v", err, replace.Decided.Only)
@@ -68,9 +59,8 @@ func TestOnlyCopy(t *testing.T) {
 		t.Errorf("repair: %s", err)
 	}
 
-	each(old, `rm -r "$1/member" && cp -a "$1.image" "$1/member"`)
-	each(old, "")
-	b.put("color", "red")
+	restartOld(`rm -r "$1/member" && cp -a "$1.image" "$1/member"`)
+	b.Put(t, "color", "red")
 	const want = `m1 has changes of 1 key ("last") that the other members never had`
 	for name, op := range map[string]operation.Operation{
 		"repair":  &members.Repair{},
@@ -97,7 +87,7 @@ func TestOnlyCopy(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	b.has("last", "")
+	b.Has(t, "last", "")
 	kept, err := recovery.FindKept(t.Context(), b.Env, began)
 	if err != nil || len(kept) != 2 || !kept[0].Data || kept[0].Node != "m1" || len(kept[0].Only) != 1 || kept[0].Only[0].String() != want {
 		t.Errorf("kept %+v, %v, want data of m1 with its only copy, and its configuration", kept, err)

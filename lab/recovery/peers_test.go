@@ -5,8 +5,9 @@ import (
 	"errors"
 	"strings"
 	"testing"
+	"time"
 
-	"github.com/etcdrill/etcdrill/drivers/local/labtest"
+	"github.com/etcdrill/etcdrill/fixtures/testenv"
 	"github.com/etcdrill/etcdrill/lab"
 	"github.com/etcdrill/etcdrill/lab/etcd"
 	"github.com/etcdrill/etcdrill/lab/operation"
@@ -21,12 +22,9 @@ func (b *bench) grow(to int) error {
 // a new member can use. And a node never joins with the data of a removed member.
 func TestGrowFromLocalhost(t *testing.T) {
 	t.Parallel()
-	if testing.Short() {
-		t.Skip("starts etcd")
-	}
 	noWait := func(s *lab.Spec) { s.Flags = map[string]string{"strict-reconfig-check": "false"} }
-	b := &bench{Lab: labtest.Up(t, 1, 1, noWait), t: t}
-	b.put("kept", "1")
+	b := upWith(t, 1, 1, noWait)
+	b.Put(t, "kept", "1")
 	first, second := b.Nodes[0], b.Nodes[1]
 	b.Spec.Flags["auth-token"] = "jwt,sign-method=HS256,priv-key=/none/token.key"
 	b.refused(b.grow(2), "the host of m2 has no file /none/token.key")
@@ -39,10 +37,7 @@ func TestGrowFromLocalhost(t *testing.T) {
 		if err := b.grow(2); err != nil {
 			t.Fatal(err)
 		}
-		l, err := etcd.Members(t.Context(), b.Cluster, false)
-		if err != nil {
-			t.Fatal(err)
-		}
+		l := b.ListMembers(t)
 		if x, _ := l.Of(first); x.PeerURLs[0] != first.Etcd.PeerURL {
 			t.Errorf("m1 is listed at %s, want %s", x.PeerURLs, first.Etcd.PeerURL)
 		}
@@ -56,16 +51,13 @@ func TestGrowFromLocalhost(t *testing.T) {
 		if err := etcd.RemoveMember(t.Context(), b.Env, second, 0); err != nil { // its data stays
 			t.Fatal(err)
 		}
-		err = lab.Until(t.Context(), "the removed member to end", func(ctx context.Context) error {
+		testenv.Until(t, time.Minute, "the removed member to end", func(ctx context.Context) error {
 			st, err := second.Etcd.State(ctx)
 			if err == nil && st.Running {
 				err = errors.New("it runs")
 			}
 			return err
 		})
-		if err != nil {
-			t.Fatal(err)
-		}
 		b.Notes()
 	}
 	said, where := b.Notes(), second.Etcd.DataDir+"/before-"
@@ -75,15 +67,12 @@ func TestGrowFromLocalhost(t *testing.T) {
 	if ids[0] == ids[1] || b.left("before-*") == "" {
 		t.Errorf("ids %x of m2, kept: %q", ids, b.left("before-*"))
 	}
-	b.has("kept", "1")
+	b.Has(t, "kept", "1")
 }
 
 // A member that listens only on loopback can't have peers.
 func TestGrowFromLoopback(t *testing.T) {
 	t.Parallel()
-	if testing.Short() {
-		t.Skip("starts etcd")
-	}
-	b := &bench{Lab: labtest.Up(t, 1, 1, func(s *lab.Spec) { s.Peers = "loopback" }), t: t}
+	b := upWith(t, 1, 1, func(s *lab.Spec) { s.Peers = "loopback" })
 	b.refused(b.grow(2), "`member-update` with the url `lab`, and then `restart`")
 }

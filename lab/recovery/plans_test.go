@@ -38,7 +38,8 @@ func standing(down string, names ...string) state.Cluster {
 	return s
 }
 
-func stepNames(steps []operation.Step) []string {
+// StepNames is also for the tests of package recovery_test.
+func StepNames(steps []operation.Step) []string {
 	var out []string
 	for _, s := range steps {
 		out = append(out, s.Name)
@@ -114,7 +115,7 @@ func TestPlans(t *testing.T) {
 			t.Errorf("%s: %s", what, err)
 			continue
 		}
-		if got := strings.Join(stepNames(steps), ", "); got != c.want {
+		if got := strings.Join(StepNames(steps), ", "); got != c.want {
 			t.Errorf("%s:\n got %s\nwant %s", what, got, c.want)
 		}
 		for _, s := range steps {
@@ -217,7 +218,7 @@ func TestRotationOrder(t *testing.T) {
 		t.Fatal(err)
 	}
 	round := 0
-	for i, name := range stepNames(steps) {
+	for i, name := range StepNames(steps) {
 		was := round
 		switch {
 		case strings.Contains(name, "trust both"):
@@ -232,8 +233,8 @@ func TestRotationOrder(t *testing.T) {
 		}
 	}
 	for _, want := range []string{"make the clients trust both CAs", "make m3 trust both CAs", "start m1 with only the new CA", "make the clients trust only the new CA"} {
-		if !strings.Contains(strings.Join(stepNames(steps), ", "), want) {
-			t.Errorf("no step %q in %q", want, stepNames(steps))
+		if !strings.Contains(strings.Join(StepNames(steps), ", "), want) {
+			t.Errorf("no step %q in %q", want, StepNames(steps))
 		}
 	}
 }
@@ -261,7 +262,7 @@ func TestRepairOrder(t *testing.T) {
 		}
 	}
 	if !joined {
-		t.Errorf("nobody joins: %q", stepNames(steps))
+		t.Errorf("nobody joins: %q", StepNames(steps))
 	}
 }
 

@@ -2,15 +2,14 @@ package recovery_test
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"os"
-	"slices"
 	"strconv"
 	"sync"
 	"testing"
 
 	"github.com/etcdrill/etcdrill/drivers/local/labtest"
+	"github.com/etcdrill/etcdrill/fixtures/testenv"
 	"github.com/etcdrill/etcdrill/lab"
 	"github.com/etcdrill/etcdrill/lab/backup"
 	"github.com/etcdrill/etcdrill/lab/etcd"
@@ -55,12 +54,11 @@ func TestRestoreSurvivesPowerCuts(t *testing.T) {
 
 func cutRestore(t *testing.T, step int, end string) {
 	t.Helper()
-	must := (&faultyLab{t: t}).must
 	ctx := t.Context()
 	l := labtest.Up(t, 1, 0, func(s *lab.Spec) { s.PowerCuts = true })
 	l.Put(t, "color", "blue")
 	_, _, err := (&backup.SaveSnapshot{NoBoot: true}).Do(ctx, l.Env)
-	must(err)
+	testenv.Must(t, err)
 	l.Put(t, "color", "green")
 
 	m := l.Nodes[0]
@@ -68,7 +66,7 @@ func cutRestore(t *testing.T, step int, end string) {
 	disk := powercut.Disk{Roots: []string{m.Etcd.DataDir}, Synced: t.TempDir()}
 	m.Host = &recordingHost{host, m.Etcd.Service, disk, sync.OnceValue(disk.Reset)}
 	table := recovery.Operations()
-	kind := table[slices.IndexFunc(table, func(k operation.Kind) bool { return k.Name == "restore" })]
+	kind := table.Find("restore")
 	err = kind.Perform(ctx, l.Env, &restore.Restore{File: backup.Latest, Force: true}, operation.Options{Written: operation.Cut(1 + 2*step)})
 	if !operation.WasCut(err) {
 		t.Fatal(err)
@@ -81,17 +79,17 @@ func cutRestore(t *testing.T, step int, end string) {
 	}
 	seed, _ := strconv.ParseUint(os.Getenv("ETCDRILL_SEED"), 10, 64)
 	losses, err := disk.Cut(seed + uint64(step))
-	must(err)
+	testenv.Must(t, err)
 	t.Logf("the cut lost %q", losses)
 	if ran { // as its unit would
-		must(errors.Join(m.Etcd.Start(ctx), lab.Until(ctx, "etcd", func(ctx context.Context) error { return etcd.ServesNow(ctx, l.Cluster) })))
+		testenv.Must(t, m.Etcd.Start(ctx), lab.Until(ctx, "etcd", func(ctx context.Context) error { return etcd.ServesNow(ctx, l.Cluster) }))
 	}
 
 	if end == "resume" {
-		must(operation.Resume(ctx, l.Env, table, operation.Options{}))
+		testenv.Must(t, operation.Resume(ctx, l.Env, table, operation.Options{}))
 		l.Has(t, "color", "blue")
 		return
 	}
-	must(operation.Rollback(ctx, l.Env, table, operation.Options{ConfirmLoss: func(string) error { return nil }}))
+	testenv.Must(t, operation.Rollback(ctx, l.Env, table, operation.Options{ConfirmLoss: func(string) error { return nil }}))
 	l.Has(t, "color", "green")
 }

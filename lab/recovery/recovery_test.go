@@ -9,6 +9,7 @@ import (
 	"os"
 	"path"
 	"path/filepath"
+	"slices"
 	"strings"
 	"syscall"
 	"testing"
@@ -24,40 +25,32 @@ import (
 	"github.com/etcdrill/etcdrill/lab/operation"
 	"github.com/etcdrill/etcdrill/lab/recovery"
 	"github.com/etcdrill/etcdrill/lab/recovery/members"
-	"github.com/etcdrill/etcdrill/lab/recovery/quorum"
 	"github.com/etcdrill/etcdrill/lab/recovery/restore"
 )
 
 func TestRestore(t *testing.T) {
 	t.Parallel()
 	b := up(t, 3, 1)
-	b.put("kept", "1")
+	b.Put(t, "kept", "1")
 	lease := b.lock("lock/worker", 300)
 	saved := b.snapshot(0, "first.db")
-	b.put("later", "2")
+	b.Put(t, "later", "2")
 	old, _ := b.cluster()
 
 	// What must not be tried.
 	b.refused(b.run(&restore.Restore{File: saved}, operation.Options{}), "the cluster is running")
 	data := testenv.ReadFile(t, saved)
-	bad := filepath.Join(t.TempDir(), "bad.db")
 	for text, spoil := range map[string]func([]byte) []byte{
 		"an empty file":   func([]byte) []byte { return nil },
 		"SHA-256":         func(d []byte) []byte { d[len(d)/2] ^= 1; return d },
 		"trailer":         func(d []byte) []byte { return d[:len(d)-32] },
 		"it is truncated": func(d []byte) []byte { return d[:len(d)/2+7] },
 	} {
-		if err := os.WriteFile(bad, spoil(append([]byte(nil), data...)), 0o600); err != nil {
-			t.Fatal(err)
-		}
+		bad := testenv.TempFile(t, "bad.db", spoil(slices.Clone(data)))
 		b.refused(b.run(&restore.Restore{File: bad, Force: true}, operation.Options{}), text)
 	}
-	if err := b.run(&restore.Restore{File: saved + ".not", Force: true}, operation.Options{}); err == nil || !strings.Contains(err.Error(), "not a file on this machine") {
-		t.Errorf("a file that is not there: %v", err)
-	}
-	if err := b.run(&restore.Restore{File: saved, Hosts: []string{"m9"}, Force: true}, operation.Options{}); err == nil || !strings.Contains(err.Error(), `no member "m9"`) {
-		t.Errorf("a host that is not there: %v", err)
-	}
+	b.says(b.run(&restore.Restore{File: saved + ".not", Force: true}, operation.Options{}), "not a file on this machine")
+	b.says(b.run(&restore.Restore{File: saved, Hosts: []string{"m9"}, Force: true}, operation.Options{}), `no member "m9"`)
 
 	// Something is in the way on one of three hosts: all go back.
 	obstacle := path.Join(b.Nodes[1].Etcd.DataDir, "before-blocked")
@@ -73,20 +66,13 @@ func TestRestore(t *testing.T) {
 		t.Fatal(err)
 	}
 	blocked := &restore.Restore{File: relative, Force: true, Token: "blocked"}
-	err = b.run(blocked, operation.Options{})
-	if err == nil || !strings.Contains(err.Error(), "all steps were undone") {
-		t.Fatalf("restore onto an obstacle: %v", err)
-	}
+	b.says(b.run(blocked, operation.Options{}), "all steps were undone")
 	if blocked.File != saved {
 		t.Errorf("the plan has file %s, which another directory has not: want %s", blocked.File, saved)
 	}
-	if now, voters := b.cluster(); now != old || voters != 3 {
-		t.Errorf("after the way back cluster %x serves with %d voters, want %x with 3", now, voters, old)
-	}
-	b.has("later", "2")
-	if _, err := b.Nodes[1].Host.Run(t.Context(), lab.Cmd{Argv: []string{"rm", obstacle}}); err != nil {
-		t.Fatal(err)
-	}
+	b.serves(old, 3)
+	b.Has(t, "later", "2")
+	b.onHost(b.Nodes[1], "rm", obstacle)
 
 	// As it should be; on one host fewer, and a fresh one.
 	op := &restore.Restore{From: "m1", File: "first.db", Force: true, Hosts: []string{"m1", "m3", "m4"}}
@@ -97,8 +83,8 @@ func TestRestore(t *testing.T) {
 	if now == old || voters != 3 || etcd.HexID(now) != op.Decided.Cluster {
 		t.Errorf("cluster %x serves with %d voters, want %s with 3", now, voters, op.Decided.Cluster)
 	}
-	b.has("kept", "1")
-	b.has("later", "")
+	b.Has(t, "kept", "1")
+	b.Has(t, "later", "")
 	if said, want := b.Notes(), fmt.Sprintf("%x (5m0s, keys: lock/worker", lease); !strings.Contains(said, want) {
 		t.Errorf("want it said that a lock comes back, %q:\n%s", want, said)
 	}
@@ -115,11 +101,8 @@ func TestRestore(t *testing.T) {
 	if err := gate.PassUnasked(t.Context(), b.Env, &recovery.Discard{}); err != nil {
 		t.Error(err)
 	}
-	for _, m := range b.Nodes {
-		out, err := m.Host.Run(t.Context(), lab.Cmd{Argv: []string{"sh", "-c", `ls -d "$1"/before-* "$2"/restore-* 2>/dev/null || :`, "sh", m.Etcd.DataDir, m.Host.Dir()}})
-		if err != nil || len(out.Stdout) > 0 {
-			t.Errorf("%s: left %s, %v", m.Name, out.Stdout, err)
-		}
+	if left := b.left("before-*", "restore-*"); left != "" {
+		t.Errorf("left: %s", left)
 	}
 	// The same snapshot again goes above what the restored cluster has given out.
 	again := &restore.Restore{File: saved, Force: true}
@@ -135,75 +118,56 @@ func TestRestore(t *testing.T) {
 func TestRecoverQuorum(t *testing.T) {
 	t.Parallel()
 	b := up(t, 3, 0)
-	b.put("kept", "1")
+	b.Put(t, "kept", "1")
 	old, _ := b.cluster()
-	each := func(nodes []*lab.Node, do func(m *lab.Node) error) {
-		t.Helper()
-		for _, m := range nodes {
-			if err := do(m); err != nil {
-				t.Fatal(err)
-			}
-		}
-	}
-	kill := func(m *lab.Node) error { return m.Etcd.Signal(t.Context(), "KILL") }
 
-	if err := operation.Run(t.Context(), b.Env, "recover-quorum", &quorum.RecoverQuorum{}, operation.Options{}); err == nil || !strings.Contains(err.Error(), "the cluster is serving") {
-		t.Errorf("a cluster that serves: %v", err)
-	}
-	each(b.Nodes, kill)
-	if err := operation.Run(t.Context(), b.Env, "recover-quorum", &quorum.RecoverQuorum{}, operation.Options{}); err != nil {
+	b.says(b.recoverQuorum("", operation.Options{}), "the cluster is serving")
+	b.kill(b.Nodes...)
+	if err := b.recoverQuorum("", operation.Options{}); err != nil {
 		t.Fatal(err)
 	}
-	if now, _ := b.cluster(); now != old {
-		t.Errorf("all were only down, and cluster %x became %x", old, now)
-	}
-	b.has("kept", "1")
-	b.put("kept", "2")
-	b.put("after", "x")
+	b.serves(old, 3)
+	b.Has(t, "kept", "1")
+	b.Put(t, "kept", "2")
+	b.Put(t, "after", "x")
 	b.knows(2, "after", "x")
 
-	each(b.Nodes, kill)
-	each(b.Nodes[:2], func(m *lab.Node) error {
-		_, err := m.Host.Run(t.Context(), lab.Cmd{Argv: []string{"mv", m.Etcd.DataDir, m.Etcd.DataDir + ".lost"}})
-		return err
-	})
-	if err := operation.Run(t.Context(), b.Env, "recover-quorum", &quorum.RecoverQuorum{}, operation.Options{}); err != nil {
+	b.kill(b.Nodes...)
+	for _, m := range b.Nodes[:2] {
+		b.onHost(m, "mv", m.Etcd.DataDir, m.Etcd.DataDir+".lost")
+	}
+	if err := b.recoverQuorum("", operation.Options{}); err != nil {
 		t.Fatal(err)
 	}
 	if now, voters := b.cluster(); now == old || voters != 3 {
 		t.Errorf("cluster %x with %d voters, want another one than %x with 3", now, voters, old)
 	}
-	b.has("kept", "2")
+	b.Has(t, "kept", "2")
 	if said := b.Notes(); !strings.Contains(said, "continues with the data of m3. No other member has data") || !strings.Contains(said, "saved ") {
 		t.Errorf("it did not say what it saved:\n%s", said)
 	}
-	out, err := b.Nodes[2].Host.Run(t.Context(), lab.Cmd{Argv: []string{"sh", "-c", `ls -d "$1"/*.copy.* 2>/dev/null || :`, "sh", b.Nodes[2].Host.Dir()}})
-	if err != nil || len(out.Stdout) > 0 {
-		t.Errorf("left of the copy: %s, %v", out.Stdout, fmt.Sprint(err))
+	if left := b.left("*.copy.*"); left != "" {
+		t.Errorf("left of the copy: %s", left)
 	}
 }
 
 // troubled is a host that some things go wrong on.
 type troubled struct {
 	lab.Host
-	put func() error
-	run func(argv []string) (lab.Output, error, bool) // true: instead of the host
+	full error                                              // of each Put
+	run  func(context.Context, lab.Cmd) (lab.Output, error) // instead of the host; may be nil
 }
 
 func (h troubled) Put(ctx context.Context, p string, mode fs.FileMode, from io.Reader) error {
-	if h.put != nil {
-		if err := h.put(); err != nil {
-			return err
-		}
+	if h.full != nil {
+		return h.full
 	}
 	return h.Host.Put(ctx, p, mode, from)
 }
 
 func (h troubled) Run(ctx context.Context, c lab.Cmd) (lab.Output, error) {
 	if h.run != nil {
-		if out, err, did := h.run(c.Argv); did {
-			return out, err
-		}
+		return h.run(ctx, c)
 	}
 	return h.Host.Run(ctx, c)
 }
@@ -213,66 +177,47 @@ func (h troubled) Run(ctx context.Context, c lab.Cmd) (lab.Output, error) {
 func TestRestoreHalfFails(t *testing.T) {
 	t.Parallel()
 	b := up(t, 3, 0)
-	b.put("kept", "1")
+	b.Put(t, "kept", "1")
 	saved := b.snapshot(0, "first.db")
-	b.put("later", "2")
+	b.Put(t, "later", "2")
 	old, _ := b.cluster()
 	second := b.Nodes[1]
 	sound := second.Host
-	away := errors.New("connection lost")
-	during := func(words ...string) func(argv []string) (lab.Output, error, bool) {
-		return func(argv []string) (lab.Output, error, bool) {
-			line := strings.Join(argv, " ")
-			for _, w := range words {
-				if !strings.Contains(line, w) {
-					return lab.Output{}, nil, false
-				}
+	// Whoever was away is back when it is undone.
+	awayAt := func(words ...string) troubled {
+		failed := false
+		return troubled{Host: sound, run: func(ctx context.Context, c lab.Cmd) (lab.Output, error) {
+			line := strings.Join(c.Argv, " ")
+			if failed || slices.ContainsFunc(words, func(w string) bool { return !strings.Contains(line, w) }) {
+				return sound.Run(ctx, c)
 			}
-			return lab.Output{}, away, true
-		}
+			failed = true
+			return lab.Output{}, errors.New("connection lost")
+		}}
 	}
 	for what, c := range map[string]struct {
 		host troubled
 		says string
 	}{
-		"full before": {troubled{Host: sound, run: func(argv []string) (lab.Output, error, bool) {
-			if !strings.Contains(strings.Join(argv, " "), "df -Pk") {
-				return lab.Output{}, nil, false
+		"full before": {troubled{Host: sound, run: func(ctx context.Context, c lab.Cmd) (lab.Output, error) {
+			if !strings.Contains(strings.Join(c.Argv, " "), "df -Pk") {
+				return sound.Run(ctx, c)
 			}
-			return lab.Output{Stdout: []byte("Filesystem 1024-blocks Used Available Capacity Mounted on\n/dev/vda1 100 100 0 100% /\n")}, nil, true
+			return lab.Output{Stdout: []byte("Filesystem 1024-blocks Used Available Capacity Mounted on\n/dev/vda1 100 100 0 100% /\n")}, nil
 		}}, "nothing was changed"},
-		"full while it is copied to": {troubled{Host: sound, put: func() error { return syscall.ENOSPC }}, "all steps were undone"},
-		"away while it restores":     {troubled{Host: sound, run: during("etcdutl", "--data-dir")}, "all steps were undone"},
-		"away while data is moved":   {troubled{Host: sound, run: during(`move "$data/member"`)}, "all steps were undone"},
+		"full while it is copied to": {troubled{Host: sound, full: syscall.ENOSPC}, "all steps were undone"},
+		"away while it restores":     {awayAt("etcdutl", "--data-dir"), "all steps were undone"},
+		"away while data is moved":   {awayAt(`move "$data/member"`), "all steps were undone"},
 	} {
 		second.Host = c.host
-		// Whoever was away is back when it is undone.
-		if c.host.run != nil && c.says == "all steps were undone" {
-			h, failed := c.host, false
-			h.run = func(argv []string) (lab.Output, error, bool) {
-				if failed {
-					return lab.Output{}, nil, false
-				}
-				out, err, did := c.host.run(argv)
-				failed = did
-				return out, err, did
-			}
-			second.Host = h
-		}
 		err := b.run(&restore.Restore{File: saved, Force: true}, operation.Options{})
 		second.Host = sound
-		if err == nil || !strings.Contains(err.Error(), c.says) || !strings.Contains(err.Error(), "m2") {
-			t.Errorf("%s: %v, want m2 and %q", what, err, c.says)
-		}
-		if now, voters := b.cluster(); now != old || voters != 3 {
-			t.Errorf("%s: cluster %x serves with %d voters, want %x with 3", what, now, voters, old)
-		}
-		b.has("later", "2")
-		for _, m := range b.Nodes {
-			out, err := m.Host.Run(t.Context(), lab.Cmd{Argv: []string{"sh", "-c", `ls -d "$1"/before-* "$1"/restore-* "$2"/restore-* 2>/dev/null || :`, "sh", m.Etcd.DataDir, m.Host.Dir()}})
-			if err != nil || len(out.Stdout) > 0 {
-				t.Errorf("%s: left on %s: %s, %v", what, m.Name, out.Stdout, err)
-			}
+		t.Log(what)
+		b.says(err, c.says, "m2")
+		b.serves(old, 3)
+		b.Has(t, "later", "2")
+		if left := b.left("before-*", "restore-*"); left != "" {
+			t.Errorf("%s: left: %s", what, left)
 		}
 	}
 }
@@ -282,38 +227,28 @@ func TestRestoreHalfFails(t *testing.T) {
 func TestRestoreCopy(t *testing.T) {
 	t.Parallel()
 	b := up(t, 1, 0)
-	b.put("kept", "1")
+	b.Put(t, "kept", "1")
 	m := b.Nodes[0]
 	saved := b.snapshot(0, "first.db")
 	b.refused(b.run(&restore.Restore{File: saved, Force: true, Copy: true}, operation.Options{}), "restore it as one")
 	if err := etcd.Stop(t.Context(), b.Env, m); err != nil {
 		t.Fatal(err)
 	}
-	data, err := lab.ReadFile(t.Context(), m.Host, path.Join(m.Etcd.DataDir, "member", "snap", "db"))
-	if err != nil {
-		t.Fatal(err)
-	}
-	file := filepath.Join(t.TempDir(), "db")
+	data := testenv.ReadFile(t, path.Join(m.Etcd.DataDir, "member", "snap", "db"))
 	torn := append([]byte(nil), data...)
 	for i := 2 * 4096; i < len(torn); i++ {
 		torn[i] = 0xff
 	}
-	if err := os.WriteFile(file, torn, 0o600); err != nil {
-		t.Fatal(err)
-	}
+	file := testenv.TempFile(t, "db", torn)
 	b.refused(b.run(&restore.Restore{File: file, Force: true, Copy: true}, operation.Options{}), "pages")
-	if err := os.WriteFile(file, data[:3*4096], 0o600); err != nil {
-		t.Fatal(err)
-	}
+	file = testenv.TempFile(t, "db", data[:3*4096])
 	b.refused(b.run(&restore.Restore{File: file, Force: true, Copy: true}, operation.Options{}), "it is truncated")
-	if err := os.WriteFile(file, data, 0o600); err != nil {
-		t.Fatal(err)
-	}
+	file = testenv.TempFile(t, "db", data)
 	b.refused(b.run(&restore.Restore{File: file, Force: true}, operation.Options{}), "a copy of a member's database file")
 	if err := b.run(&restore.Restore{File: file, Force: true, Copy: true}, operation.Options{}); err != nil {
 		t.Fatal(err)
 	}
-	b.has("kept", "1")
+	b.Has(t, "kept", "1")
 }
 
 // On a slow machine a look takes long, and one that is cut short sees nobody:
@@ -321,9 +256,7 @@ func TestRestoreCopy(t *testing.T) {
 func TestSlowLooks(t *testing.T) {
 	t.Parallel()
 	b := up(t, 3, 1)
-	if err := b.Nodes[2].Etcd.Signal(t.Context(), "KILL"); err != nil {
-		t.Fatal(err)
-	}
+	b.kill(b.Nodes[2])
 	look := b.Observe
 	b.Observe = func(ctx context.Context, c *lab.Cluster) []lab.Status {
 		seen := look(ctx, c)
@@ -352,11 +285,11 @@ func TestRestoreEmptyStore(t *testing.T) {
 	t.Parallel()
 	b := up(t, 1, 0)
 	saved := b.snapshot(0, "empty.db")
-	b.put("later", "1")
+	b.Put(t, "later", "1")
 	if err := b.run(&restore.Restore{File: saved, Force: true}, operation.Options{}); err != nil {
 		t.Fatal(err)
 	}
-	b.has("later", "")
+	b.Has(t, "later", "")
 }
 
 // An encrypted snapshot of a store needs its key, also when another process resumes.
@@ -365,13 +298,13 @@ func TestRestoreEncrypted(t *testing.T) {
 	b := up(t, 1, 0)
 	file := filepath.Join(t.TempDir(), "key")
 	recipient, err := backup.NewIdentity(file)
-	b.must(err)
-	b.put("kept", "1")
+	testenv.Must(t, err)
+	b.Put(t, "kept", "1")
 	save := &backup.SaveSnapshot{Label: "secret", Recipients: []string{recipient}, NoBoot: true}
 	if _, _, err := save.Do(t.Context(), b.Env); err != nil {
 		t.Fatal(err)
 	}
-	b.put("kept", "2")
+	b.Put(t, "kept", "2")
 	b.refused(b.run(&restore.Restore{File: "secret", Force: true}, operation.Options{}), "is encrypted")
 	err = b.run(&restore.Restore{File: "secret", Identity: file, Force: true}, operation.Options{Written: operation.Cut(3)})
 	if !operation.WasCut(err) {
@@ -380,5 +313,5 @@ func TestRestoreEncrypted(t *testing.T) {
 	if err := operation.Resume(t.Context(), b.Env, recovery.Operations(), operation.Options{}); err != nil {
 		t.Fatal(err)
 	}
-	b.has("kept", "1")
+	b.Has(t, "kept", "1")
 }

@@ -9,14 +9,10 @@ import (
 
 	"github.com/rogpeppe/go-internal/txtar"
 
+	"github.com/etcdrill/etcdrill/fixtures/ruletest"
 	"github.com/etcdrill/etcdrill/lab"
 	"github.com/etcdrill/etcdrill/lab/operation"
 )
-
-// onDirectory is a host of which only the directory matters.
-type onDirectory struct{ lab.Host }
-
-func (onDirectory) Dir() string { return "/lab" }
 
 // An operation that another release has begun can be resumed and rolled back. For that,
 // its plan must be read whole, and must lead to the same steps. testdata has journals that
@@ -43,7 +39,7 @@ func checkJournals(t *testing.T, release string, operations int) {
 	e := bare(6)
 	e.Dir = dir // has the backup that one of them restores
 	for _, n := range e.Nodes {
-		n.Host = onDirectory{}
+		n.Host = &ruletest.Host{}
 	}
 	for _, n := range e.Nodes[:3] {
 		n.Others = []*lab.Process{{Node: n, Name: lab.ProgramKubelet}}
@@ -63,7 +59,7 @@ func checkJournals(t *testing.T, release string, operations int) {
 			continue
 		}
 		steps, err := op.Steps(e)
-		if got := stepNames(steps); err != nil || len(got) == 0 || !slices.Equal(got, j.Done) {
+		if got := StepNames(steps); err != nil || len(got) == 0 || !slices.Equal(got, j.Done) {
 			t.Errorf("%s: %v, steps\n%q\nwant\n%q", j.ID, err, got, j.Done)
 		}
 	}

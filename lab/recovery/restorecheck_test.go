@@ -29,10 +29,7 @@ import (
 // same, unless the keys alone fill the quota: then the restore is refused before anything stops.
 func TestRestoreFullCluster(t *testing.T) {
 	t.Parallel()
-	if testing.Short() {
-		t.Skip("starts etcd")
-	}
-	b := &bench{Lab: labtest.Up(t, 1, 0, func(s *lab.Spec) { s.Quota = 4 << 20 }), t: t}
+	b := upWith(t, 1, 0, func(s *lab.Spec) { s.Quota = 4 << 20 })
 	// Many small values, because each commit near a large one writes a new copy of it, which counts too.
 	b.Client(t, func(ctx context.Context, cli *clientv3.Client) error {
 		for i := range 1000 {
@@ -50,7 +47,7 @@ func TestRestoreFullCluster(t *testing.T) {
 	if said := b.Notes(); !strings.Contains(said, "NOSPACE alarm") || !strings.Contains(said, "of the quota of m1, 4.0 MiB") {
 		t.Errorf("the alarm is not named:\n%s", said)
 	}
-	b.put("large", strings.Repeat("x", 900<<10))
+	b.Put(t, "large", strings.Repeat("x", 900<<10))
 
 	if err := settings.Reconfigure(t.Context(), b.Nodes[0], func(s *settings.Settings) { s.Set("quota-backend-bytes", 800<<10) }); err != nil {
 		t.Fatal(err)
@@ -59,11 +56,11 @@ func TestRestoreFullCluster(t *testing.T) {
 	if err := b.run(&restore.Restore{File: full, Force: true, Quota: 8 << 20}, operation.Options{}); err != nil {
 		t.Fatal(err)
 	}
-	b.put("color", "blue")
+	b.Put(t, "color", "blue")
 	saved := b.snapshot(0, "saved.db")
-	b.put("color", "green")
+	b.Put(t, "color", "green")
 	b.resumeOlder(&restore.Restore{File: saved, Force: true})
-	b.has("color", "blue")
+	b.Has(t, "color", "blue")
 }
 
 // resumeOlder resumes a restore as an older version has planned it: etcdutl raises the revisions.
@@ -94,21 +91,14 @@ func (b *bench) resumeOlder(op *restore.Restore) {
 func TestRestoreBesideSurvivor(t *testing.T) {
 	t.Parallel()
 	b := up(t, 3, 0)
-	b.put("kept", "1")
+	b.Put(t, "kept", "1")
 	old := b.snapshot(0, "old.db")
-	b.put("later", "2")
+	b.Put(t, "later", "2")
 	b.knows(2, "later", "2")
 	whole := b.snapshot(0, "whole.db")
-	for i, m := range b.Nodes {
-		if err := m.Etcd.Signal(t.Context(), "KILL"); err != nil {
-			t.Fatal(err)
-		}
-		if i == 2 {
-			continue
-		}
-		if _, err := m.Host.Run(t.Context(), lab.Cmd{Argv: []string{"rm", "-rf", m.Etcd.DataDir}}); err != nil {
-			t.Fatal(err)
-		}
+	b.kill(b.Nodes...)
+	for _, m := range b.Nodes[:2] {
+		b.onHost(m, "rm", "-rf", m.Etcd.DataDir)
 	}
 	b.refused(b.run(&restore.Restore{File: old}, operation.Options{}), "m3 has 1 write that the snapshot lacks: put \"later\". `recover-quorum` keeps")
 	plan, err := operation.DryRun(t.Context(), b.Env, "restore", &restore.Restore{File: old})
@@ -125,16 +115,13 @@ func TestRestoreBesideSurvivor(t *testing.T) {
 	if said := b.Notes(); !strings.Contains(said, "are lost, if there were any") {
 		t.Errorf("no write is known to be lost:\n%s", said)
 	}
-	b.has("later", "2")
+	b.Has(t, "later", "2")
 }
 
 // A snapshot brings its own passwords. That is said before anything stops.
 func TestRestoreOtherPasswords(t *testing.T) {
 	t.Parallel()
-	if testing.Short() {
-		t.Skip("starts etcd")
-	}
-	b := &bench{Lab: labtest.Up(t, 1, 0, func(s *lab.Spec) { s.TLS = "off" }), t: t}
+	b := upWith(t, 1, 0, func(s *lab.Spec) { s.TLS = "off" })
 	login := func(password string) {
 		if err := etcd.SaveLogin(b.Dir, etcd.Login{User: "root", Password: password}); err != nil {
 			t.Fatal(err)
@@ -145,21 +132,21 @@ func TestRestoreOtherPasswords(t *testing.T) {
 		return labtest.EnableAuth(ctx, cli, "of that day")
 	})
 	login("of that day")
-	b.put("color", "blue")
+	b.Put(t, "color", "blue")
 	saved := b.snapshot(0, "saved.db")
 	b.Client(t, func(ctx context.Context, cli *clientv3.Client) error {
 		_, err := cli.UserChangePassword(ctx, "root", "of today")
 		return err
 	})
 	login("of today")
-	b.put("color", "green")
+	b.Put(t, "color", "green")
 
 	b.refused(b.run(&restore.Restore{File: saved, Force: true}, operation.Options{}), "user root has a different password in it")
 	file := testenv.TempFile(t, "password", "of that day\n")
 	if err := b.run(&restore.Restore{File: saved, Force: true, User: "root", PasswordFile: file}, operation.Options{}); err != nil {
 		t.Fatal(err)
 	}
-	b.has("color", "blue")
+	b.Has(t, "color", "blue")
 
 	plan := &restore.Restore{File: open, Force: true}
 	if err := plan.Decide(t.Context(), b.Env, survey.New(b.Env)); err != nil ||
@@ -173,29 +160,14 @@ func TestRestoreWithoutRemoved(t *testing.T) {
 	t.Parallel()
 	b := up(t, 3, 0)
 	saved := b.snapshot(0, "saved.db")
-	l, err := etcd.Members(t.Context(), b.Cluster, false)
-	if err != nil {
-		t.Fatal(err)
-	}
-	m3, _ := l.Of(b.Nodes[2])
-	ctx, cancel := context.WithTimeout(t.Context(), 30*time.Second)
-	defer cancel()
-	err = lab.Until(ctx, "the removal", func(ctx context.Context) error { // etcd refuses it in the first seconds of a cluster
-		_, err := etcd.Tool(ctx, b.Env, b.Nodes[0], "etcdctl", "member", "remove", m3.HexID())
-		return err
+	testenv.Must(t, etcd.RemoveMember(testenv.Within(t, 30*time.Second), b.Env, b.Nodes[2], 0))
+	testenv.Until(t, 30*time.Second, "the others to know of the removal", func(ctx context.Context) error {
+		look := b.Look(ctx)
+		if _, found := lab.FindLeader(look); !found || !look[2].Absent {
+			return fmt.Errorf("%+v", look)
+		}
+		return nil
 	})
-	if err == nil {
-		err = lab.Until(ctx, "the others to know that", func(ctx context.Context) error {
-			look := b.Look(ctx)
-			if _, found := lab.FindLeader(look); !found || !look[2].Absent {
-				return fmt.Errorf("%+v", look)
-			}
-			return nil
-		})
-	}
-	if err != nil {
-		t.Fatal(err)
-	}
 	if err := b.run(&restore.Restore{File: saved, Force: true}, operation.Options{}); err != nil {
 		t.Fatal(err)
 	}

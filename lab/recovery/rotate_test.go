@@ -2,7 +2,6 @@ package recovery_test
 
 import (
 	"path/filepath"
-	"strings"
 	"testing"
 
 	"github.com/etcdrill/etcdrill/lab/operation"
@@ -43,7 +42,7 @@ func (b *bench) shown() string {
 
 func TestRotate(t *testing.T) {
 	b := up(t, 1, 1)
-	b.put("kept", "1")
+	b.Put(t, "kept", "1")
 	rotate := func(ca bool, o operation.Options) error {
 		return operation.Run(t.Context(), b.Env, "rotate", &upgrade.Rotate{CA: ca}, o)
 	}
@@ -60,9 +59,7 @@ func TestRotate(t *testing.T) {
 	}
 
 	// A single member cannot be restarted without an outage: that has to be allowed.
-	if err := rotate(true, operation.Options{}); err == nil || !strings.Contains(err.Error(), "would lose quorum") {
-		t.Errorf("a single member is restarted unasked: %v", err)
-	}
+	b.says(rotate(true, operation.Options{}), "would lose quorum")
 	// Cut when the member is down in the last round, and taken back.
 	if err := rotate(true, operation.Options{BreakQuorum: true, Written: operation.Cut(23)}); !operation.WasCut(err) {
 		t.Fatal(err)
@@ -77,7 +74,7 @@ func TestRotate(t *testing.T) {
 	if err != nil || string(third.Cert) != string(second.Cert) || string(third.Key) != string(second.Key) {
 		t.Errorf("taken back: not the certificate of before, %v", err)
 	}
-	b.has("kept", "1")
+	b.Has(t, "kept", "1")
 
 	if err := rotate(true, operation.Options{BreakQuorum: true}); err != nil {
 		t.Fatal(err)
@@ -85,7 +82,7 @@ func TestRotate(t *testing.T) {
 	if got := b.shown(); got != pki.NewCA {
 		t.Errorf("at the end: certificates by %s", got)
 	}
-	b.has("kept", "1")
+	b.Has(t, "kept", "1")
 	b.refused(rotate(true, operation.Options{BreakQuorum: true}), "the CA was replaced before")
 	if left := b.left("before-*"); left != "" {
 		t.Errorf("left: %s", left)

@@ -39,11 +39,7 @@ func (b *bench) left(patterns ...string) string {
 	var out []string
 	for _, m := range b.Nodes {
 		for _, p := range patterns {
-			r, err := m.Host.Run(b.t.Context(), lab.Cmd{Argv: []string{"find", m.Host.Dir(), "-name", p}})
-			if err != nil {
-				b.t.Fatal(err)
-			}
-			out = append(out, strings.Fields(string(r.Stdout))...)
+			out = append(out, strings.Fields(b.onHost(m, "find", m.Host.Dir(), "-name", p))...)
 		}
 	}
 	return strings.Join(out, " ")
@@ -53,7 +49,7 @@ func (b *bench) left(patterns ...string) string {
 func TestDiscard(t *testing.T) {
 	t.Parallel()
 	b := up(t, 1, 1)
-	b.put("key", "value")
+	b.Put(t, "key", "value")
 	for _, to := range []string{"m2", "m1"} {
 		if err := operation.Run(t.Context(), b.Env, "switch", &move.Switch{To: []string{to}, Method: "stretch"}, operation.Options{}); err != nil {
 			t.Fatal(err)
@@ -70,7 +66,7 @@ func TestDiscard(t *testing.T) {
 	if left := b.left(kept...); left != "" {
 		t.Errorf("left after all was discarded: %s", left)
 	}
-	b.has("key", "value")
+	b.Has(t, "key", "value")
 }
 
 // The name of the test makes the path long, as that of a user's home and of a drill may do.
@@ -80,11 +76,11 @@ func TestSwitchBySnapshotOnHostsWhoseDirectoriesAreTooDeepForASocket(t *testing.
 	if dir := b.Nodes[0].Host.Dir(); len(dir+"/door") <= 103 {
 		t.Fatalf("%s is too short for this test", dir)
 	}
-	b.put("kept", "1")
+	b.Put(t, "kept", "1")
 	if err := operation.Run(t.Context(), b.Env, "switch", &move.Switch{To: []string{"m2"}, Method: "snapshot"}, operation.Options{}); err != nil {
 		t.Fatal(err)
 	}
-	b.has("kept", "1")
+	b.Has(t, "kept", "1")
 	if left := b.left("door*"); left != "" {
 		t.Errorf("left: %s", left)
 	}
@@ -93,7 +89,7 @@ func TestSwitchBySnapshotOnHostsWhoseDirectoriesAreTooDeepForASocket(t *testing.
 func TestSwitchBySnapshot(t *testing.T) {
 	t.Parallel()
 	b := up(t, 2, 2)
-	b.put("kept", "1")
+	b.Put(t, "kept", "1")
 	old, _ := b.cluster()
 	there := func(o operation.Options, change func(*move.Switch)) error {
 		op := &move.Switch{To: []string{"m3", "m4"}, Method: "snapshot"}
@@ -127,13 +123,9 @@ func TestSwitchBySnapshot(t *testing.T) {
 		_, err := m.Host.Run(t.Context(), lab.Cmd{Argv: []string{path.Join(m.Etcd.Bin, "etcdctl"), "--endpoints=unix://" + path.Join(m.Host.Dir(), "door"), "put", "slipped", "in"}})
 		return err
 	}}, nil)
-	if err == nil || !strings.Contains(err.Error(), "accepted a write after the snapshot") || !strings.Contains(err.Error(), "all steps were undone") {
-		t.Fatalf("a write slipped in: %v", err)
-	}
-	if now, voters := b.cluster(); now != old || voters != 2 {
-		t.Errorf("after the way back cluster %x serves with %d voters, want %x with 2", now, voters, old)
-	}
-	b.has("slipped", "in")
+	b.says(err, "accepted a write after the snapshot", "all steps were undone")
+	b.serves(old, 2)
+	b.Has(t, "slipped", "in")
 
 	before := b.revision()
 	if err := there(operation.Options{}, nil); err != nil {
@@ -143,14 +135,14 @@ func TestSwitchBySnapshot(t *testing.T) {
 	if first == old || voters != 2 || b.revision() != before {
 		t.Errorf("cluster %x at revision %d with %d voters, want another one than %x at %d with 2", first, b.revision(), voters, old, before)
 	}
-	b.has("kept", "1")
-	b.has("slipped", "in")
+	b.Has(t, "kept", "1")
+	b.Has(t, "slipped", "in")
 	if said := b.Notes(); !strings.Contains(said, fmt.Sprintf("has the same data as the old members at revision %d", before)) || !strings.Contains(said, "the cluster accepted no writes for") {
 		t.Errorf("it did not say how it went:\n%s", said)
 	}
 
 	// And back, onto the hosts that were left, far above.
-	b.put("kept", "2")
+	b.Put(t, "kept", "2")
 	b.Notes()
 	if err := there(operation.Options{}, func(s *move.Switch) { s.To, s.Bump = []string{"m1", "m2"}, true }); err != nil {
 		t.Fatal(err)
@@ -161,7 +153,7 @@ func TestSwitchBySnapshot(t *testing.T) {
 	if now, _ := b.cluster(); now == first || now == old || b.revision() < 1_000_000_000 {
 		t.Errorf("cluster %x at revision %d, want one that never was, above a billion", now, b.revision())
 	}
-	b.has("kept", "2")
+	b.Has(t, "kept", "2")
 	if left := b.left("door", "switch-*", "restore-*", "*.open-*"); left != "" {
 		t.Errorf("left: %s", left)
 	}

@@ -1,8 +1,6 @@
 package recovery_test
 
 import (
-	"io"
-	"net/http"
 	"os"
 	"path/filepath"
 	"strings"
@@ -10,17 +8,17 @@ import (
 
 	"github.com/etcdrill/etcdrill/fixtures/testenv"
 	"github.com/etcdrill/etcdrill/lab"
+	"github.com/etcdrill/etcdrill/lab/etcd"
 	"github.com/etcdrill/etcdrill/lab/operation"
 	"github.com/etcdrill/etcdrill/lab/recovery"
 	"github.com/etcdrill/etcdrill/lab/recovery/upgrade"
 )
 
-// otherBuild makes a directory with another build of the tools that a lab's
+// otherBuild fills a directory with another build of the tools that a lab's
 // hosts have: what lies behind an executable is of no concern to it.
-func otherBuild(t *testing.T, b *bench) string {
+func otherBuild(t *testing.T, m *lab.Node, dir string) {
 	t.Helper()
-	data := testenv.ReadFile(t, filepath.Join(b.Nodes[0].Etcd.Bin, "etcd"))
-	dir := t.TempDir()
+	data := testenv.ReadFile(t, filepath.Join(m.Etcd.Bin, "etcd"))
 	if err := os.WriteFile(filepath.Join(dir, "etcd"), append(data, "another build"...), 0o755); err != nil {
 		t.Fatal(err)
 	}
@@ -29,7 +27,6 @@ func otherBuild(t *testing.T, b *bench) string {
 			t.Fatal(err)
 		}
 	}
-	return dir
 }
 
 // builds tells which hosts have another build.
@@ -37,11 +34,7 @@ func (b *bench) builds() string {
 	b.t.Helper()
 	var out []string
 	for _, m := range b.Nodes {
-		r, err := m.Host.Run(b.t.Context(), lab.Cmd{Argv: []string{"tail", "-c", "13", filepath.Join(m.Etcd.Bin, "etcd")}})
-		if err != nil {
-			b.t.Fatal(err)
-		}
-		if string(r.Stdout) == "another build" {
+		if b.onHost(m, "tail", "-c", "13", filepath.Join(m.Etcd.Bin, "etcd")) == "another build" {
 			out = append(out, m.Name)
 		}
 	}
@@ -51,14 +44,12 @@ func (b *bench) builds() string {
 func TestUpgrade(t *testing.T) {
 	t.Parallel()
 	b := up(t, 3, 0)
-	b.put("kept", "1")
+	b.Put(t, "kept", "1")
 	id, _ := b.cluster()
 	upgrade := func(dir string, o operation.Options) error {
 		return operation.Run(t.Context(), b.Env, "upgrade", &upgrade.Upgrade{Dir: dir}, o)
 	}
-	if err := upgrade(t.TempDir(), operation.Options{}); err == nil || !strings.Contains(err.Error(), "expected an etcd that runs on this machine") {
-		t.Errorf("from an empty directory: %v", err)
-	}
+	b.says(upgrade(t.TempDir(), operation.Options{}), "expected an etcd that runs on this machine")
 	same := filepath.Dir(filepath.Join(b.Nodes[0].Etcd.Bin, "etcd"))
 	if err := upgrade(same, operation.Options{}); err != nil || !strings.Contains(b.Notes(), "nothing to do") {
 		t.Errorf("to what runs already: %v", err)
@@ -85,7 +76,8 @@ func TestUpgrade(t *testing.T) {
 	}
 
 	// Cut when the first one runs the other build, and taken back.
-	dir := otherBuild(t, b)
+	dir := t.TempDir()
+	otherBuild(t, b.Nodes[0], dir)
 	if err := upgrade(dir, operation.Options{Written: operation.Cut(9)}); !operation.WasCut(err) {
 		t.Fatal(err)
 	}
@@ -105,21 +97,14 @@ func TestUpgrade(t *testing.T) {
 	if got := b.builds(); got != "m1 m2 m3" {
 		t.Errorf("another build on %q, want all", got)
 	}
-	if now, voters := b.cluster(); now != id || voters != 3 {
-		t.Errorf("cluster %x with %d voters, want %x with 3", now, voters, id)
-	}
-	b.has("kept", "1")
+	b.serves(id, 3)
+	b.Has(t, "kept", "1")
 	if left := b.left("coming-*", "before-*"); left != "" {
 		t.Errorf("left: %s", left)
 	}
 	for _, m := range b.Nodes {
-		r, err := http.Get(m.Etcd.HealthURL + "/metrics")
-		if err != nil {
-			t.Fatal(err)
-		}
-		metrics, err := io.ReadAll(r.Body)
-		r.Body.Close()
-		if err != nil || !strings.Contains(string(metrics), `etcd_server_feature_enabled{name="InitialCorruptCheck",stage="ALPHA"} 1`) {
+		_, metrics, err := etcd.Health(t.Context(), m, "/metrics")
+		if err != nil || !strings.Contains(metrics, `etcd_server_feature_enabled{name="InitialCorruptCheck",stage="ALPHA"} 1`) {
 			t.Errorf("%s: the upgrade has switched the check at its start off (%v)", m.Name, err)
 		}
 	}

@@ -218,14 +218,12 @@ func TestRestoreOfOwnStore(t *testing.T) {
 	t.Parallel()
 	l := labtest.Up(t, 1, 0, func(s *lab.Spec) { s.Quota = 1 << 20 })
 	l.Put(t, "color", "blue")
-	cli, err := etcd.Client(l.Cluster)
-	testenv.Must(t, err)
-	defer func() { _ = cli.Close() }()
+	cli := labtest.Connect(t, l.Cluster)
 	if _, err := cli.Put(t.Context(), "large", strings.Repeat("x", 1<<20)); err == nil {
 		t.Fatal("the quota has refused no write")
 	}
 	store := t.TempDir()
-	_, _, err = (&backup.SaveSnapshot{Store: store, Label: "full", NoBoot: true}).Do(t.Context(), l.Env)
+	_, _, err := (&backup.SaveSnapshot{Store: store, Label: "full", NoBoot: true}).Do(t.Context(), l.Env)
 	testenv.Must(t, err)
 	expect(t, rehearse(t, rehearsal.BackupTest{Source: store, MaxAge: time.Hour}, true), lab.Pass, "restore pass: on 1 member with etcd 3.")
 	expect(t, rehearse(t, rehearsal.BackupTest{Source: "full", Store: store, Members: 2}, true), lab.Pass, "restore pass: on 2 members")

@@ -52,46 +52,28 @@ func TestKubeCopyCallsNobody(t *testing.T) {
 	labtest.NeedsKube(t)
 	calls, address := listen(t)
 	l := labtest.Up(t, 1, 0, func(s *lab.Spec) { s.Kube.ControlPlanes = 1 })
-	ctx, cancel := context.WithTimeout(t.Context(), 2*time.Minute)
-	defer cancel()
+	ctx := testenv.Within(t, 2*time.Minute)
 	const password = "correct-horse-battery"
 	if _, err := kube.Apply(ctx, kube.Servers(l.Cluster)[0], fmt.Sprintf(guarded, password, address)); err != nil {
 		t.Fatal(err)
 	}
-	err := lab.Until(ctx, "the webhook to be asked", func(ctx context.Context) error {
+	testenv.Until(t, 2*time.Minute, "the webhook to be asked", func(ctx context.Context) error {
 		kube.PutConfigMap(ctx, kube.Servers(l.Cluster)[0], fmt.Sprintf("color-%d", time.Now().UnixNano()), "blue")
 		if calls.Load() == 0 {
 			return fmt.Errorf("no call")
 		}
 		return nil
 	})
-	if err != nil {
-		t.Fatal(err)
-	}
 
-	c, err := rehearsal.Take(ctx, l.Env, rehearsal.Options{WithoutSecrets: true})
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer c.Close()
-	root := t.TempDir()
-	d := local.New(local.Options{Root: root, Binary: os.Getenv("ETCDRILL_BINARY")})
-	defer d.Down(context.Background(), "copy")
-	copied, err := c.Driver(d, l.Observe).Up(ctx, "copy", c.Spec)
-	if err != nil {
-		t.Fatal(err)
-	}
+	copied, root := copyWithoutSecrets(t, l)
 	before := calls.Load()
-	err = lab.Until(ctx, "the webhook to be known", func(ctx context.Context) error {
+	testenv.Until(t, 2*time.Minute, "the webhook to be known", func(ctx context.Context) error {
 		_, err := kube.PutConfigMap(ctx, kube.Servers(copied)[0], fmt.Sprintf("color-%d", time.Now().UnixNano()), "blue")
 		if err == nil || !strings.Contains(err.Error(), "guard.example.com") {
 			return fmt.Errorf("want a refusal in the name of the webhook, got %v", err)
 		}
 		return nil
 	})
-	if err != nil {
-		t.Fatal(err)
-	}
 	if n := calls.Load() - before; n > 0 {
 		t.Errorf("the copy called the webhook of the original %d times", n)
 	}
@@ -118,18 +100,7 @@ func TestCopyWithoutSecrets(t *testing.T) {
 			for _, key := range keys {
 				l.Put(t, key, password)
 			}
-			c, err := rehearsal.Take(t.Context(), l.Env, rehearsal.Options{WithoutSecrets: true})
-			if err != nil {
-				t.Fatal(err)
-			}
-			defer c.Close()
-			root := t.TempDir()
-			d := local.New(local.Options{Root: root, Binary: os.Getenv("ETCDRILL_BINARY")})
-			defer d.Down(context.Background(), "copy")
-			copied, err := c.Driver(d, l.Observe).Up(t.Context(), "copy", c.Spec)
-			if err != nil {
-				t.Fatal(err)
-			}
+			copied, root := copyWithoutSecrets(t, l)
 			got, _, err := etcd.ReadKeys(t.Context(), copied, copied.Nodes[0], 0)
 			if _, ok := got["/kubernetes.io/configmaps/shop/colors"]; err != nil || !ok || len(got) != 1 {
 				t.Errorf("keys of the copy: %v, %v", got, err)
@@ -139,6 +110,20 @@ func TestCopyWithoutSecrets(t *testing.T) {
 			}
 		})
 	}
+}
+
+// copyWithoutSecrets makes a copy of a lab below a new directory, until the test ends.
+func copyWithoutSecrets(t *testing.T, l *labtest.Lab) (copied *lab.Cluster, root string) {
+	t.Helper()
+	ctx := testenv.Within(t, 2*time.Minute)
+	c, err := rehearsal.Take(ctx, l.Env, rehearsal.Options{WithoutSecrets: true})
+	testenv.Must(t, err)
+	root = t.TempDir()
+	d := local.New(local.Options{Root: root, Binary: os.Getenv("ETCDRILL_BINARY")})
+	t.Cleanup(func() { testenv.Must(t, d.Down(context.Background(), "copy"), c.Close()) })
+	copied, err = c.Driver(d, l.Observe).Up(ctx, "copy", c.Spec)
+	testenv.Must(t, err)
+	return copied, root
 }
 
 // listen counts connections to an address.

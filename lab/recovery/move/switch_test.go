@@ -6,8 +6,6 @@ import (
 	"strings"
 	"testing"
 
-	clientv3 "go.etcd.io/etcd/client/v3"
-
 	"github.com/etcdrill/etcdrill/drivers/local/labtest"
 	"github.com/etcdrill/etcdrill/lab"
 	"github.com/etcdrill/etcdrill/lab/inspect/survey"
@@ -48,10 +46,7 @@ func TestSwitchFromBusyHosts(t *testing.T) {
 func TestSwitchAwayFromOthers(t *testing.T) {
 	t.Parallel()
 	b := labtest.Up(t, 1, 1, nil)
-	b.Client(t, func(ctx context.Context, cli *clientv3.Client) error {
-		_, err := cli.Put(ctx, "/registry/masterleases/10.9.8.7", "")
-		return err
-	})
+	b.Put(t, "/registry/masterleases/10.9.8.7", "")
 	cluster := *b.Cluster
 	cluster.Spec.Adopt = &lab.Adopt{}
 	e := *b.Env

@@ -10,7 +10,7 @@ import (
 
 func TestAnEmptyMemberIsNotSaidToHaveItsData(t *testing.T) {
 	for revision, want := range map[int64]string{1: "never held a key", 2: "still has its data"} {
-		p := surveyOf(memberState{data: current})
+		p := newRuleCluster("current")
 		p.Records[0].Stored.Revision = revision
 		d, err := p.Restore(plan.RestoreRequest{})
 		if err != nil || !strings.Contains(fmt.Sprint(d.Refusal), want) {

@@ -25,9 +25,8 @@ type ruleCluster struct {
 	previews   map[plan.Action]plan.Preview
 }
 
-// newRuleCluster takes the states of members, such as "up, behind, none removed". See modelstates_test.go for the words.
-func newRuleCluster(states string) *ruleCluster {
-	var members []memberState
+// parseStates takes the states of members, such as "up, behind, none removed". See modelstates_test.go for the words.
+func parseStates(states string) (members []memberState) {
 	for words := range strings.SplitSeq(states, ",") {
 		m := memberState{data: current, process: stopped}
 		for _, word := range strings.Fields(words) {
@@ -42,7 +41,11 @@ func newRuleCluster(states string) *ruleCluster {
 		}
 		members = append(members, m)
 	}
-	w := combination{members: members}.build()
+	return members
+}
+
+func newRuleCluster(states string) *ruleCluster {
+	w := combination{members: parseStates(states)}.build()
 	c := &ruleCluster{Planner: &plan.Planner{Cluster: w.survey()}, previews: map[plan.Action]plan.Preview{}}
 	c.m1, c.m2, c.m3 = c.Records.Find("m1"), c.Records.Find("m2"), c.Records.Find("m3")
 	hosts, diagnosed := w.diagnose(c.Cluster)

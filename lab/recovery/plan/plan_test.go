@@ -9,15 +9,9 @@ import (
 	"github.com/etcdrill/etcdrill/lab/recovery/plan"
 )
 
-func surveyOf(members ...memberState) *plan.Planner {
-	return &plan.Planner{Cluster: combination{members: members}.build().survey()}
-}
-
 func TestRebuildFromAMinorityWarnsOfTheOthers(t *testing.T) {
-	sound := memberState{data: current, process: running}
-	away := memberState{data: current, oddity: isGone}
-	for third, warns := range map[memberState]bool{away: true, {data: none}: false} {
-		w := combination{members: []memberState{sound, sound, third, away, away}}.build()
+	for third, warns := range map[string]bool{"gone": true, "none": false} {
+		w := combination{members: parseStates("up, up, " + third + ", gone, gone")}.build()
 		caveats := fmt.Sprint(w.assess(w.survey()).Options[0].Caveats)
 		if strings.Contains(caveats, "are a quorum of the old cluster") != warns {
 			t.Errorf("with %v: %s, want a warning: %t", third, caveats, warns)
@@ -27,7 +21,7 @@ func TestRebuildFromAMinorityWarnsOfTheOthers(t *testing.T) {
 
 func TestMemberThatRunsIsNotLeftOut(t *testing.T) {
 	for _, runs := range []bool{false, true} {
-		p := surveyOf(memberState{data: current}, memberState{data: current, oddity: isUnreadable})
+		p := newRuleCluster("current, unreadable")
 		p.Records[1].Unread.Running = runs
 		_, ofRebuild := p.RecoverQuorum([]string{"m1"})
 		_, ofRestore := p.Restore(plan.RestoreRequest{Hosts: []string{"m1"}, Force: true})
@@ -38,8 +32,7 @@ func TestMemberThatRunsIsNotLeftOut(t *testing.T) {
 }
 
 func TestEqualNamesAreRefusedBeforeAnyStep(t *testing.T) {
-	sound := memberState{data: current, process: running}
-	p := surveyOf(sound, sound, memberState{data: none, oddity: isUnstarted})
+	p := newRuleCluster("up, up, none unstarted")
 	p.Records[2].MemberName = "m1"
 	if _, err := p.Replace("m3", "m3", false); !strings.Contains(fmt.Sprint(err), "m1 and m3 have the same member name") {
 		t.Errorf("got %v", err)
@@ -48,7 +41,7 @@ func TestEqualNamesAreRefusedBeforeAnyStep(t *testing.T) {
 
 func TestOnlyItsLogProvesThatASideIsEmpty(t *testing.T) {
 	for _, hasLease := range []bool{false, true} {
-		p := surveyOf(memberState{data: foreign, process: running}, memberState{data: blank})
+		p := newRuleCluster("foreign up, blank")
 		p.Records[1].Entries[1].BesideKeys = hasLease
 		side, err := p.KeepSide([]string{"m1"})
 		if err != nil || (len(side.ListLosses()) > 0) != hasLease {
@@ -58,8 +51,7 @@ func TestOnlyItsLogProvesThatASideIsEmpty(t *testing.T) {
 }
 
 func TestPartitionIsNamedAndHasNoPlan(t *testing.T) {
-	sound := memberState{data: current, process: running}
-	w := combination{members: []memberState{sound, sound}, cut: []int{0}, hasSnapshot: true}.build()
+	w := combination{members: parseStates("up, up"), cut: []int{0}, hasSnapshot: true}.build()
 	a := w.assess(w.survey())
 	if len(a.Options) > 0 || !strings.Contains(fmt.Sprint(a.Findings), "can't reach m2") {
 		t.Errorf("got the plans %+v and the findings %v", a.Options, a.Findings)
@@ -67,19 +59,18 @@ func TestPartitionIsNamedAndHasNoPlan(t *testing.T) {
 }
 
 func TestGentlestPlanIsOffered(t *testing.T) {
-	sound := memberState{data: current, process: running}
-	for want, members := range map[string][]memberState{
-		"Start m3":                                {sound, sound, {data: current, oddity: isLearner}},
-		"Set the data of m3 aside":                {sound, sound, {data: badDB}},
-		"Add m3 to the cluster again":             {sound, sound, {data: behind, oddity: isRemoved}},
-		"Start the stopped members":               {{data: current}, {data: behind}, {data: badWAL}},
-		"Rebuild the cluster from the data of m2": {{data: blank}, sound, {data: none}},
-		"Keep the data of m1, m2. Stop m3":        {sound, sound, {data: parted}},
-		"Restore the data of m1 with the values":  {{data: alarmed}, {data: none}, {data: none}},
-		"Salvage the members' files":              {{data: badDB}, {data: badDB}, {data: none}},
-		"Restore night.db":                        {{data: none}, {data: none}, {data: blank, process: running}},
+	for want, members := range map[string]string{
+		"Start m3":                                "up, up, learner",
+		"Set the data of m3 aside":                "up, up, torn-db",
+		"Add m3 to the cluster again":             "up, up, behind removed",
+		"Start the stopped members":               "current, behind, torn-wal",
+		"Rebuild the cluster from the data of m2": "blank, up, none",
+		"Keep the data of m1, m2. Stop m3":        "up, up, parted",
+		"Restore the data of m1 with the values":  "alarmed, none, none",
+		"Salvage the members' files":              "torn-db, torn-db, none",
+		"Restore night.db":                        "none, none, blank up",
 	} {
-		w := combination{members: members, hasSnapshot: true}.build()
+		w := combination{members: parseStates(members), hasSnapshot: true}.build()
 		if a := w.assess(w.survey()); len(a.Options) == 0 || !strings.HasPrefix(a.Options[0].Summary, want) {
 			t.Errorf("%v: got %+v, want %s", members, a.Advice, want)
 		}
@@ -88,7 +79,7 @@ func TestGentlestPlanIsOffered(t *testing.T) {
 
 func TestALearnerInAContainerIsAMemberOfTheRebuiltCluster(t *testing.T) {
 	for want, isContainer := range map[string]bool{"[m1 m2]": false, "[m1 m2 m3]": true} {
-		p := surveyOf(memberState{data: current}, memberState{data: none}, memberState{data: behind, oddity: isLearner})
+		p := newRuleCluster("current, none, behind learner")
 		p.Records[2].Unfenceable = isContainer
 		d, err := p.RecoverQuorum(nil)
 		if got := fmt.Sprint(plan.Targets(d.Nodes)); got != want {
@@ -118,7 +109,7 @@ func TestNoMemberIsStoppedAsRemoved(t *testing.T) {
 }
 
 func TestNoMemberJoinsWhileTwoHistoriesAreServed(t *testing.T) {
-	w := combination{members: []memberState{{data: current, process: running}, {data: parted, process: running}, {data: badDB}}}.build()
+	w := combination{members: parseStates("up, parted up, torn-db")}.build()
 	var offered []string
 	for _, o := range w.assess(w.survey()).Options {
 		first, _, _ := strings.Cut(o.Summary, ".")
@@ -130,7 +121,7 @@ func TestNoMemberJoinsWhileTwoHistoriesAreServed(t *testing.T) {
 }
 
 func TestSnapshotIsOfferedBesideACopyThatWasMovedAside(t *testing.T) {
-	p := surveyOf(memberState{data: current, process: running})
+	p := newRuleCluster("up")
 	movedAside := diagnosis.Finding{Remedy: diagnosis.Remedy{Kind: diagnosis.RestoreCopy, Member: "m1"}}
 	options := p.Recover(plan.Incident{Snapshot: "night.db", Findings: []diagnosis.Finding{movedAside}}).Options
 	if len(options) != 2 || options[1].Action != plan.RestoreSnapshot || len(options[1].AlsoGivesUp) != 1 {
@@ -139,8 +130,7 @@ func TestSnapshotIsOfferedBesideACopyThatWasMovedAside(t *testing.T) {
 }
 
 func TestPlanClaimsNothingAboutUnreadMembers(t *testing.T) {
-	away := memberState{data: current, oddity: isGone}
-	d, err := surveyOf(memberState{data: behind}, away, away).RecoverQuorum([]string{"m1"})
+	d, err := newRuleCluster("behind, gone, gone").RecoverQuorum([]string{"m1"})
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -26,11 +26,7 @@ func TestRenewCertificates(t *testing.T) {
 	t.Parallel()
 	b := labtest.Up(t, 1, 0, nil)
 	dir := b.Nodes[0].Host.Dir()
-	read := func(file string) string {
-		text, err := os.ReadFile(file)
-		testenv.Must(t, err)
-		return string(text)
-	}
+	read := func(file string) string { return string(testenv.ReadFile(t, file)) }
 	save := func(name, text string) renew.File {
 		testenv.Must(t, os.WriteFile(filepath.Join(dir, name), []byte(text), 0o600))
 		return renew.File{Node: "m1", Path: filepath.Join(dir, name)}
@@ -109,9 +105,7 @@ func TestRefusedCertificateGetsTheTrustedCAAndTheMissingName(t *testing.T) {
 		Corrections: []renew.Correction{{File: file, Names: []string{"192.0.2.7"}, CA: trusted}}}
 	testenv.Must(t, operation.Run(t.Context(), b.Env, renew.Name, op, operation.Options{}))
 
-	text, err := os.ReadFile(file.Path)
-	testenv.Must(t, err)
-	cert, err := pki.ParseCertificate(text)
+	cert, err := pki.ParseCertificate(testenv.ReadFile(t, file.Path))
 	testenv.Must(t, err)
 	testenv.Must(t, errors.Join(cert.VerifyHostname("old.test"), cert.VerifyHostname("192.0.2.7")))
 	if !ca.Issued(cert) || !pki.IsKeyOf(old.Key, cert) {

@@ -21,12 +21,7 @@ func passed(day int) lab.RestoreTest {
 		Checks: []lab.RestoreCheck{{Name: "whole", Verdict: lab.Pass, Text: "the checksum matches"}}}
 }
 
-func read(t *testing.T, file string) string {
-	t.Helper()
-	b, err := os.ReadFile(file)
-	testenv.Must(t, err)
-	return string(b)
-}
+func read(t *testing.T, file string) string { return string(testenv.ReadFile(t, file)) }
 
 func add(t *testing.T, dir string, test lab.RestoreTest) string {
 	t.Helper()

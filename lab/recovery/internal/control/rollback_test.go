@@ -7,6 +7,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/etcdrill/etcdrill/fixtures/ruletest"
 	"github.com/etcdrill/etcdrill/lab"
 	"github.com/etcdrill/etcdrill/lab/etcd"
 	"github.com/etcdrill/etcdrill/lab/inspect/survey"
@@ -16,29 +17,26 @@ import (
 
 type process struct {
 	lab.Service
-	stopped bool
+	stopped         bool
+	isLooping       bool  // its supervisor starts it again and again
+	unread, refusal error // of State and of Stop
 }
 
 func (p *process) State(context.Context) (lab.ServiceState, error) {
-	return lab.ServiceState{Running: !p.stopped, PID: 7}, nil
+	if p.isLooping {
+		return lab.ServiceState{Restarts: "the kubelet"}, nil
+	}
+	return lab.ServiceState{Running: !p.stopped, PID: 7}, p.unread
 }
 
 func (p *process) Stop(context.Context) error {
 	p.stopped = true
-	return nil
+	return p.refusal
 }
 
 // openFiles is a host that lists one open file of its etcd.
-type openFiles struct {
-	lab.Host
-	file string
-	err  error
-}
-
-func (openFiles) Name() string { return "host" }
-
-func (h openFiles) Run(context.Context, lab.Cmd) (lab.Output, error) {
-	return lab.Output{Stdout: []byte("lrwx------ 9 -> " + h.file + "\n")}, h.err
+func openFiles(file string) *ruletest.Host {
+	return &ruletest.Host{Prints: map[string]string{"": "lrwx------ 9 -> " + file + "\n"}}
 }
 
 // failing is an operation whose only step fails.
@@ -56,7 +54,7 @@ func (f *failing) Steps(*lab.Env) ([]operation.Step, error) {
 func newEnv(t *testing.T, first lab.Host) *lab.Env {
 	nodes := []*lab.Node{
 		{Name: "m1", Host: first, Etcd: lab.Etcd{Service: &process{}}},
-		{Name: "m2", Host: openFiles{file: "/data/member/snap/db"}, Etcd: lab.Etcd{Service: &process{}}},
+		{Name: "m2", Host: openFiles("/data/member/snap/db"), Etcd: lab.Etcd{Service: &process{}}},
 	}
 	look := func(context.Context, *lab.Cluster) []lab.Status { return []lab.Status{{Name: "m1"}, {Name: "m2"}} }
 	return &lab.Env{Cluster: &lab.Cluster{ID: "test", Dir: t.TempDir(), Nodes: nodes}, Observe: look}
@@ -70,13 +68,13 @@ func TestRollbackStopsNoMemberWhoseDataMayEndWithIt(t *testing.T) {
 	stopFirst := func(ctx context.Context, e *lab.Env) error { return etcd.Stop(ctx, e, e.Nodes[0]) }
 	stopAll := func(ctx context.Context, e *lab.Env) error { return control.Stop(ctx, e, e.Nodes) }
 	for name, c := range map[string]struct {
-		host openFiles
+		host lab.Host
 		undo func(context.Context, *lab.Env) error
 		want string
 	}{
-		"one member":  {host: openFiles{file: deletedDatabase}, undo: stopFirst, want: "a stop of m1 would destroy its data"},
-		"all members": {host: openFiles{file: deletedDatabase}, undo: stopAll, want: "a stop of m1 would destroy its data"},
-		"unreadable":  {host: openFiles{err: errors.New("no ls")}, undo: stopAll, want: "of m1 is unknown"},
+		"one member":  {host: openFiles(deletedDatabase), undo: stopFirst, want: "a stop of m1 would destroy its data"},
+		"all members": {host: openFiles(deletedDatabase), undo: stopAll, want: "a stop of m1 would destroy its data"},
+		"unreadable":  {host: &ruletest.Host{Broken: errors.New("no ls")}, undo: stopAll, want: "of m1 is unknown"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			e := newEnv(t, c.host)
@@ -102,7 +100,7 @@ func TestRollbackStopsNoMemberWhoseDataMayEndWithIt(t *testing.T) {
 }
 
 func TestRollbackGoesOnBesideAMemberOnDeletedFiles(t *testing.T) {
-	e := newEnv(t, openFiles{file: deletedDatabase})
+	e := newEnv(t, openFiles(deletedDatabase))
 	op := &failing{undo: func(ctx context.Context, e *lab.Env) error { return control.Stop(ctx, e, e.Nodes[1:]) }}
 	err := operation.Run(t.Context(), e, "start", op, operation.Options{})
 	if !isStopped(e.Nodes[1]) || operation.RefuseUnfinished(e.Cluster) != nil {
