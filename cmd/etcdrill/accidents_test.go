@@ -6,7 +6,6 @@ import (
 	"maps"
 	"math/rand/v2"
 	"os"
-	"path/filepath"
 	"regexp"
 	"slices"
 	"strconv"
@@ -61,7 +60,7 @@ func TestUndeleteOfSeededAccidents(t *testing.T) {
 func newAccidentLab(t *testing.T) *accidentLab {
 	t.Helper()
 	l := &accidentLab{backend: here(t), t: t}
-	t.Cleanup(func() { removeLabs(t, filepath.Join(l.dir, "home")) })
+	t.Cleanup(func() { removeLabs(t, l.home()) })
 	l.expect(t, 0, "", "up", "--members", "1", "--tls", "off", "--etcd", os.Getenv("ETCDRILL_OLD_ETCD"))
 	variables, err := l.command("env").Output()
 	failOn(t, err)

@@ -1,13 +1,11 @@
 package main
 
 import (
-	"bytes"
 	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"os"
-	"os/exec"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -61,23 +59,16 @@ func newStock(t *testing.T, b *backend) *stockCluster {
 		_, err := h.Run(inTime(t), lab.Cmd{Dir: "/", Argv: []string{"bash"}, Stdin: script})
 		failOn(t, err)
 	}
-	err := lab.Until(inTime(t), "the stock cluster", func(ctx context.Context) error {
+	testenv.Until(t, timeLimit(), "the stock cluster", func(ctx context.Context) error {
 		_, err := s.hosts[0].Run(ctx, lab.Cmd{Dir: "/", Argv: []string{"/usr/bin/etcdctl", "put", "/registry/theirs", "kept"}})
 		return err
 	})
-	if err != nil {
-		t.Fatal(err)
-	}
 	return s
 }
 
 func (s *stockCluster) sh(h *ssh.Host, script string) string {
 	s.t.Helper()
-	out, err := h.Run(inTime(s.t), lab.Cmd{Dir: "/", Argv: []string{"sh", "-c", script}})
-	if err != nil {
-		s.t.Fatal(err)
-	}
-	return string(out.Stdout)
+	return runScript(s.t, h, "set +e; "+script)
 }
 
 // traces are everything by which one could tell that etcdrill was there, and
@@ -138,16 +129,9 @@ func TestAdoptElsewhere(t *testing.T) {
 	backends(t, func(t *testing.T, b *backend) {
 		b.only(t, "ssh")
 		s := newStock(t, b)
-		run := func(want int, says string, args ...string) {
+		run := func(code int, says string, args ...string) {
 			t.Helper()
-			out, err := b.command(args...).CombinedOutput()
-			code := 0
-			if exit := (*exec.ExitError)(nil); errors.As(err, &exit) {
-				code = exit.ExitCode()
-			}
-			if code != want || !strings.Contains(string(out), says) {
-				t.Errorf("%q: exit code %d, want %d and %q:\n%s", args, code, want, says, out)
-			}
+			b.expect(t, code, says, args...)
 		}
 		hosts := "--adopt-hosts=" + s.hosts[0].Name() + "," + s.hosts[1].Name() + "," + s.hosts[2].Name()
 		pids, traces, data := s.pids(), s.traces(), s.data(true)
@@ -214,34 +198,16 @@ func TestAdoptElsewhere(t *testing.T) {
 
 		// Killed in the middle: the hosts undo it by themselves, the rest is gc's.
 		s.drill(b, "[{break: stop, member: m1}, {break: cut, member: m2}, {break: pause, member: m3}, {do: wait, for: 3m}]")
-		var said bytes.Buffer
-		cmd := b.command("run", "adopted.yaml", "--confirm", "prod-etcd")
-		cmd.Stderr, cmd.Stdout = &said, &said
-		if err := cmd.Start(); err != nil {
-			t.Fatal(err)
-		}
-		paused := func(context.Context) error {
-			if !strings.Contains(s.traces(), "State:\tT") {
-				return errors.New("not yet")
-			}
-			return nil
-		}
-		err := lab.Until(inTime(t), "the pause", paused)
-		cmd.Process.Kill()
-		cmd.Wait()
-		if err != nil {
-			t.Fatalf("%v\n%s", err, said.String())
-		}
-		err = lab.Until(inTime(t), "the hosts to undo everything", func(context.Context) error {
+		killed := startInBackground(t, b.command("run", "adopted.yaml", "--confirm", "prod-etcd"))
+		killed.await("the pause", func(string) bool { return strings.Contains(s.traces(), "State:\tT") })
+		killed.kill()
+		testenv.Until(t, timeLimit(), "the hosts to undo everything", func(context.Context) error {
 			now := s.traces()
 			if strings.Count(now, "ActiveState=active") != 3 || strings.Count(now, "Restart=on-abnormal") != 3 || strings.Count(now, "State:\tS") != 3 || strings.Contains(now, "table inet etcdrill") {
 				return errors.New(now)
 			}
 			return nil
 		})
-		if err != nil {
-			t.Fatal(err)
-		}
 		b.swept(t)
 		left(2)
 	})

@@ -1,7 +1,6 @@
 package main
 
 import (
-	"bytes"
 	"context"
 	"errors"
 	"fmt"
@@ -16,6 +15,7 @@ import (
 	"time"
 
 	"github.com/etcdrill/etcdrill/drivers/ssh"
+	"github.com/etcdrill/etcdrill/fixtures/testenv"
 	"github.com/etcdrill/etcdrill/lab"
 	"github.com/etcdrill/etcdrill/lab/kube"
 )
@@ -56,30 +56,25 @@ func TestAdoptChangeElsewhere(t *testing.T) {
 		run(false, "already in use by another etcdrill lab", adopt("second", "--confirm", "prod-etcd"))
 
 		// The machine with etcdrill dies. Another one with the same inventory continues.
-		dies := b.command("member", "replace", "m4", "--with", "m3", "--lab", "prod")
-		var said bytes.Buffer
-		dies.Stdout, dies.Stderr = &said, &said
-		if err := killAfter(dies, filepath.Join(b.dir, "home"), 8); !wasKilled(err) || !strings.Contains(said.String(), "then 2 of 2 voting members up") { // the plan comes first
-			t.Fatalf("%v:\n%s", err, said.String())
+		said := b.expectKilled(t, 8, "member", "replace", "m4", "--with", "m3", "--lab", "prod")
+		if !strings.Contains(said, "then 2 of 2 voting members up") { // the plan comes first
+			t.Fatal(said)
 		}
 		first := b
-		b = &backend{driver: b.driver, dir: t.TempDir(), binary: b.binary, inventory: b.inventory}
+		b = built(t, b.driver, b.inventory)
 		run(false, "another machine is changing this cluster", b.command("resume", "--lab", "prod"))
 		// No machine may release the cluster meanwhile, not even one that knows the lab only from the hosts.
-		third := &backend{driver: b.driver, dir: t.TempDir(), binary: b.binary, inventory: b.inventory}
+		third := built(t, b.driver, b.inventory)
 		for _, machine := range []*backend{first, third} {
 			run(false, "etcdrill resume --lab prod", machine.command("down", "prod"))
 		}
-		err := lab.Until(inTime(t), "the other machine to be given up", func(context.Context) error {
+		testenv.Until(t, timeLimit(), "the other machine to be given up", func(context.Context) error {
 			out, err := b.command("resume", "--lab", "prod").CombinedOutput()
 			if err != nil && !strings.Contains(string(out), "another machine") {
 				t.Fatalf("resume: %v\n%s", err, out)
 			}
 			return err
 		})
-		if err != nil {
-			t.Fatal(err)
-		}
 		// The first machine must not undo what the other one has finished.
 		run(false, "no unfinished operation", first.command("rollback", "--lab", "prod"))
 		// Its tokens are good for all members, and theirs for it.
@@ -101,16 +96,13 @@ func TestAdoptChangeElsewhere(t *testing.T) {
 		for _, h := range hosts[1:4] {
 			s.sh(h, "systemctl restart --no-block etcd")
 		}
-		err = lab.Until(inTime(t), "the members to serve", func(ctx context.Context) error {
+		testenv.Until(t, timeLimit(), "the members to serve", func(ctx context.Context) error {
 			out, err := hosts[1].Run(ctx, lab.Cmd{Dir: "/", Argv: []string{"sh", "-c", "etcdctl get --prefix /registry/ && etcdctl member list | wc -l"}})
 			if got := string(out.Stdout); err == nil && got != "/registry/theirs\nkept\n3\n" {
 				err = fmt.Errorf("the members have %q", got)
 			}
 			return err
 		})
-		if err != nil {
-			t.Error(err)
-		}
 	})
 }
 
@@ -127,7 +119,7 @@ func kubeadmHosts(t *testing.T, destroys bool) (b *backend, hosts []*ssh.Host, n
 	if len(args) < 3 {
 		t.Fatalf("ETCDRILL_KUBEADM: expected DIR KIND N, got %q", args)
 	}
-	b = &backend{driver: "ssh", dir: t.TempDir(), binary: os.Getenv("ETCDRILL_BINARY"), inventory: filepath.Join(args[0], "hosts.yaml")}
+	b = built(t, "ssh", filepath.Join(args[0], "hosts.yaml"))
 	t.Cleanup(func() {
 		if destroys || t.Failed() {
 			runFixture(t, "kind/cluster", "down", args[0])
@@ -149,12 +141,6 @@ func TestMoveEtcdOfKubeadm(t *testing.T) {
 	b, hosts, n := kubeadmHosts(t, false)
 	sh := func(i int, script string) string { return runScript(t, hosts[i], "set +e; "+script) }
 	t.Cleanup(func() { _ = b.command("down", "prod", "--abandon").Run() })
-	run := func(args ...string) {
-		t.Helper()
-		if out, err := b.command(args...).CombinedOutput(); err != nil {
-			t.Fatalf("%q: %v\n%s", args, err, out)
-		}
-	}
 	nodes := func(from int) string {
 		var names []string
 		for i := range n {
@@ -180,13 +166,13 @@ func TestMoveEtcdOfKubeadm(t *testing.T) {
 		{own, []string{"member", "run-by", "systemd", alone}, "external:", "local:", "active\nenabled\n/etc/etcd/etcd.yaml\n/etc/systemd/system/etcd.service\n/usr/local/bin/etcd\n"},
 		{own, []string{"member", "run-by", "kubelet", alone}, "local:", "external:", "inactive\n/etc/kubernetes/manifests/etcd.yaml\n"},
 	} {
-		run(append([]string{"up", "prod", "--adopt", "prod", "--confirm", "prod"}, x.adopt...)...)
+		b.must(t, append([]string{"up", "prod", "--adopt", "prod", "--confirm", "prod"}, x.adopt...)...)
 		end := b.writeObjects(t, "prod")
-		run(append(x.do, "--lab", "prod")...)
+		b.must(t, append(x.do, "--lab", "prod")...)
 		if acked, lost := end(); lost > 0 || acked == 0 {
 			t.Errorf("%q: %d of %d acknowledged objects are lost", x.do, lost, acked)
 		}
-		run("down", "prod")
+		b.must(t, "down", "prod")
 		if there := sh(0, service); there != x.there {
 			t.Errorf("%q: got\n%s\nwant\n%s", x.do, there, x.there)
 		}
@@ -200,22 +186,22 @@ func TestMoveEtcdOfKubeadm(t *testing.T) {
 		}
 	}
 
-	run(append([]string{"up", "prod", "--adopt", "prod", "--confirm", "prod"}, own...)...)
+	b.must(t, append([]string{"up", "prod", "--adopt", "prod", "--confirm", "prod"}, own...)...)
 	const server = "pgrep -x kube-apiserver; cat /etc/kubernetes/manifests/kube-apiserver.yaml"
 	was := sh(0, server)
-	run("member", "defrag-all", "--gain", "1", "--force", "--lab", "prod")
+	b.must(t, "member", "defrag-all", "--gain", "1", "--force", "--lab", "prod")
 	if n > 1 { // the API server of a single member can't do without it
-		run("member", "rolling-restart", "--lab", "prod")
+		b.must(t, "member", "rolling-restart", "--lab", "prod")
 	}
 	if is := sh(0, server); is != was {
 		t.Errorf("the API server was\n%s\nand is\n%s", was, is)
 	}
 	sh(0, "kubectl create configmap before")
-	run("snapshot", "save", "--label", "before", "--no-boot", "--lab", "prod")
+	b.must(t, "snapshot", "save", "--label", "before", "--no-boot", "--lab", "prod")
 	sh(0, "kubectl create configmap after")
 	// While all members are down no API server answers, and each kubelet has to start its member without one.
-	run("restore", "before", "--force", "--lab", "prod")
-	run("down", "prod")
+	b.must(t, "restore", "before", "--force", "--lab", "prod")
+	b.must(t, "down", "prod")
 	sh(0, "for try in $(seq 60); do kubectl get configmap before && exit; sleep 1; done; exit 1")
 	if got := sh(0, "kubectl get configmap before after -o name --ignore-not-found"); got != "configmap/before\n" {
 		t.Errorf("after the restore there is %q", got)
@@ -231,7 +217,7 @@ func TestMoveEtcdOfKubeadm(t *testing.T) {
 // many objects were acknowledged, and how many of them are gone.
 func (b *backend) writeObjects(t *testing.T, id string) (end func() (acked, lost int)) {
 	t.Helper()
-	d := ssh.New(ssh.Options{Root: filepath.Join(b.dir, "home"), Inventory: b.inventory})
+	d := ssh.New(ssh.Options{Root: b.home(), Inventory: b.inventory})
 	t.Cleanup(func() { d.Close() })
 	ctx, cancel := context.WithTimeout(context.Background(), 10*time.Minute)
 	t.Cleanup(cancel)

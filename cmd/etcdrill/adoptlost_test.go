@@ -3,13 +3,12 @@ package main
 import (
 	"fmt"
 	"os"
-	"os/exec"
 	"path/filepath"
 	"slices"
 	"strings"
 	"testing"
 
-	"github.com/etcdrill/etcdrill/lab"
+	"github.com/etcdrill/etcdrill/fixtures/testenv"
 )
 
 // A cluster as Kubespray sets it up, with passwords, has lost the disks of two members. It is adopted, looked
@@ -23,35 +22,19 @@ func TestZooWithoutQuorum(t *testing.T) {
 	dir := strings.Fields(os.Getenv("ETCDRILL_ZOO"))[0] + "-lost"
 	zoo := func(args ...string) {
 		t.Helper()
-		cmd := exec.Command(zooCommand, args...)
-		cmd.Env = append(os.Environ(), "ETCD="+os.Getenv("ETCDRILL_OLD_ETCD"))
-		if out, err := cmd.CombinedOutput(); err != nil {
-			t.Fatalf("zoo %q: %v\n%s", args, err, out)
-		}
+		runHere(t, "env", append([]string{"ETCD=" + os.Getenv("ETCDRILL_OLD_ETCD"), zooCommand}, args...)...)
 	}
 	t.Cleanup(func() { zoo("down", dir) })
 	zoo("up", dir, "kubespray")
-	b := &backend{driver: "ssh", dir: t.TempDir(), binary: os.Getenv("ETCDRILL_BINARY"), inventory: filepath.Join(dir, "hosts.yaml")}
+	b := built(t, "ssh", filepath.Join(dir, "hosts.yaml"))
 	_, hosts := b.hosts(t)
 	sh := func(i int, script string) string {
 		t.Helper()
-		out, err := hosts[i].Run(inTime(t), lab.Cmd{Dir: "/", Argv: []string{"sh", "-euc", "set -a; . /etc/etcd.env; ETCDCTL_COMMAND_TIMEOUT=1m ETCDCTL_DIAL_TIMEOUT=1m; set +a; PATH=$PATH:/opt/zoo/stock; " + script}})
-		if err != nil {
-			t.Fatal(err)
-		}
-		return string(out.Stdout)
+		const settings = "set -ua; . /etc/etcd.env; ETCDCTL_COMMAND_TIMEOUT=1m ETCDCTL_DIAL_TIMEOUT=1m; set +a; PATH=$PATH:/opt/zoo/stock; "
+		return runScript(t, hosts[i], settings+script)
 	}
-	run := func(says string, args ...string) {
-		t.Helper()
-		out, err := b.try(args...)
-		if err != nil || !strings.Contains(out, says) {
-			t.Fatalf("%q: %v, want %q:\n%s", args, err, says, out)
-		}
-	}
-	password := filepath.Join(b.dir, "password")
-	if err := os.WriteFile(password, []byte("made up"), 0o600); err != nil {
-		t.Fatal(err)
-	}
+	run := (&site{backend: b, t: t}).run
+	password := testenv.TempFile(t, "password", "made up")
 	sh(0, "etcdctl user add 'root:made up'; etcdctl user grant-role root root; etcdctl auth enable")
 	const written = 50
 	sh(0, fmt.Sprintf("(echo; for i in $(seq %d); do echo put /registry/thing/$i value$i; done; echo; echo) | etcdctl --user 'root:made up' txn", written)) // a login for each would take long

@@ -1,13 +1,11 @@
 package main
 
 import (
-	"bufio"
 	"context"
 	"encoding/json"
 	"errors"
 	"fmt"
 	"os"
-	"os/exec"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -16,6 +14,7 @@ import (
 	"time"
 
 	"github.com/etcdrill/etcdrill/cmd/internal/triage"
+	"github.com/etcdrill/etcdrill/fixtures/testenv"
 	"github.com/etcdrill/etcdrill/lab"
 	"github.com/etcdrill/etcdrill/lab/drill"
 	"github.com/etcdrill/etcdrill/lab/engine"
@@ -32,9 +31,7 @@ func TestSuiteOnService(t *testing.T) {
 		t.Skip("make test-apps runs it")
 	}
 	service := filepath.Join(t.TempDir(), "service")
-	if out, err := exec.Command("go", "build", "-o", service, "../../fixtures/apps/service").CombinedOutput(); err != nil {
-		t.Fatalf("%v: %s", err, out)
-	}
+	runHere(t, "go", "build", "-o", service, "../../fixtures/apps/service")
 	for _, c := range suite.Cases() {
 		for bug, want := range map[string]lab.Verdict{"none": lab.Pass, c.Name: lab.Fail} {
 			if which != "all" && !slices.Contains([]string{"compaction", "expired-token"}, c.Name) && (bug != "none" || c.Name != "no-leader") {
@@ -105,29 +102,12 @@ func TestApplicationsEndWithAKilledRun(t *testing.T) {
   apps: {web: {command: [sh, -c, 'trap "" TERM; setsid sleep 600 & echo $! $$ >"$0"; wait', %q]}},
   probes: {ready: {command: [test, -s, %[1]q]}},
   steps: [{check: probe, name: ready, within: 2m}, {break: pause, member: web, for: 5m}]}`, pids))
-	said, err := cmd.StderrPipe()
-	if err = errors.Join(err, cmd.Start()); err != nil {
-		t.Fatal(err)
-	}
-	all := ""
-	for lines := bufio.NewScanner(said); lines.Scan() && !strings.Contains(lines.Text(), "web: paused"); {
-		all += lines.Text() + "\n"
-	}
-	_, _ = cmd.Process.Kill(), cmd.Wait()
+	killAt(t, cmd, "web: paused")
 	var daemon, shell int
-	if text, _ := os.ReadFile(pids); len(text) == 0 {
-		t.Fatalf("the application did not start:\n%s", all)
-	} else if _, err := fmt.Sscan(string(text), &daemon, &shell); err != nil {
-		t.Fatal(err)
-	}
-	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
-	defer cancel()
-	if err := lab.Until(ctx, "the application to end", func(context.Context) error {
+	_, err := fmt.Sscan(readAll(t, pids), &daemon, &shell)
+	failOn(t, err)
+	testenv.Until(t, time.Minute, "the application to end", func(context.Context) error {
 		return map[bool]error{true: errors.New("it runs")}[syscall.Kill(daemon, 0) == nil || syscall.Kill(shell, 0) == nil]
-	}); err != nil {
-		t.Error(err)
-	}
-	if out, err := b.command("gc").CombinedOutput(); err != nil { // the pause is still in the cleanup log
-		t.Errorf("gc: %v: %s", err, out)
-	}
+	})
+	b.must(t, "gc") // the pause is still in the cleanup log
 }

@@ -1,7 +1,6 @@
 package main
 
 import (
-	"bytes"
 	"math/rand/v2"
 	"os"
 	"os/exec"
@@ -13,7 +12,9 @@ import (
 	"time"
 
 	"github.com/etcdrill/etcdrill/cmd/internal/triage"
+	"github.com/etcdrill/etcdrill/fixtures/testenv"
 	"github.com/etcdrill/etcdrill/lab"
+	"github.com/etcdrill/etcdrill/lab/exit"
 )
 
 // backend is the command on a driver: on one that CI names in ETCDRILL_MUST, with
@@ -23,6 +24,7 @@ type backend struct {
 	dir       string
 	binary    string
 	inventory string
+	id        string // of the lab that commands mean; may be empty
 }
 
 // here is the command on this machine, with a home of its own, that is the
@@ -76,15 +78,24 @@ func backends(t *testing.T, test func(t *testing.T, b *backend)) {
 // elsewhere is the command on a driver that CI named.
 func elsewhere(t *testing.T, driver string) *backend {
 	t.Helper()
-	b := &backend{driver: driver, dir: t.TempDir(), binary: os.Getenv("ETCDRILL_BINARY"), inventory: os.Getenv("ETCDRILL_TEST_INVENTORY")}
-	if b.binary == "" {
-		t.Fatal("ETCDRILL_BINARY: expected the program that `make build` makes")
-	}
+	b := built(t, driver, os.Getenv("ETCDRILL_TEST_INVENTORY"))
 	if driver == "ssh" && b.inventory == "" {
 		t.Fatal("ETCDRILL_TEST_INVENTORY: expected an inventory of machines on which this may do what it likes")
 	}
 	return b
 }
+
+// built is the program that users run, with a home of its own. The driver and the inventory may be empty.
+func built(t *testing.T, driver, inventory string) *backend {
+	t.Helper()
+	b := &backend{driver: driver, dir: t.TempDir(), binary: os.Getenv("ETCDRILL_BINARY"), inventory: inventory}
+	if b.binary == "" {
+		t.Fatal("ETCDRILL_BINARY: expected the program that `make build` makes")
+	}
+	return b
+}
+
+func (b *backend) home() string { return filepath.Join(b.dir, "home") }
 
 func (b *backend) command(args ...string) *exec.Cmd {
 	if len(args) > 0 && args[0] == "run" && !slices.Contains(args, "--seed") {
@@ -92,17 +103,41 @@ func (b *backend) command(args ...string) *exec.Cmd {
 	}
 	cmd := exec.Command(b.binary, args...)
 	cmd.Dir = b.dir
-	cmd.Env = append(os.Environ(), "ETCDRILL_HOME="+filepath.Join(b.dir, "home"), "ETCDRILL_DRIVER="+b.driver, "ETCDRILL_INVENTORY="+b.inventory)
+	cmd.Env = append(os.Environ(), "ETCDRILL_HOME="+b.home(), "ETCDRILL_DRIVER="+b.driver, "ETCDRILL_INVENTORY="+b.inventory,
+		"ETCDRILL_LAB="+b.id)
 	return cmd
 }
 
-// expect runs a command, and wants an exit code and a text.
-func (b *backend) expect(t *testing.T, code int, says string, args ...string) {
+// expect runs a command, and wants an exit code and a text, which may be wrapped. It returns the output.
+func (b *backend) expect(t *testing.T, code int, says string, args ...string) string {
 	t.Helper()
 	cmd := b.command(args...)
-	if out, err := cmd.CombinedOutput(); cmd.ProcessState.ExitCode() != code || !strings.Contains(string(out), says) {
-		t.Fatalf("%q: %v, want exit code %d and %q:\n%s", args, err, code, says, out)
+	start := time.Now()
+	out, err := cmd.CombinedOutput()
+	t.Logf("%q took %s", args, time.Since(start).Round(100*time.Millisecond))
+	said := string(out)
+	if cmd.ProcessState.ExitCode() != code || !strings.Contains(said, says) && !strings.Contains(unfolded(said), says) {
+		t.Fatalf("%q: %v, want exit code %d and %q:\n%s", args, err, code, says, said)
 	}
+	return said
+}
+
+// must is expect for what has to succeed.
+func (b *backend) must(t *testing.T, args ...string) string {
+	t.Helper()
+	return b.expect(t, exit.Pass, "", args...)
+}
+
+// expectKilled runs a command, which must last until it is killed after some records of an operation.
+func (b *backend) expectKilled(t *testing.T, records int, args ...string) string {
+	t.Helper()
+	var said strings.Builder
+	cmd := b.command(args...)
+	cmd.Stdout, cmd.Stderr = &said, &said
+	if err := killAfter(cmd, b.home(), records); !wasKilled(err) {
+		t.Fatalf("%q has ended before it had %d records: %v\n%s", args, records, err, &said)
+	}
+	return said.String()
 }
 
 // runScript runs commands on a host, as the administrator of Kubernetes if it has one.
@@ -165,8 +200,7 @@ func TestKubernetes(t *testing.T) {
 			if c.cheaper != "" {
 				leaveToAll(t, c.cheaper)
 			}
-			b := &backend{driver: c.driver, dir: t.TempDir(), binary: os.Getenv("ETCDRILL_BINARY")}
-			b.passes(t, c.drill)
+			built(t, c.driver, "").passes(t, c.drill)
 		})
 	}
 }
@@ -213,10 +247,7 @@ steps:
   - {heal: dark, within: 40s}
   - {check: members, healthy: 3, equal: hash, within: 40s}
 `
-	if err := os.WriteFile(filepath.Join(b.dir, "own.yaml"), []byte(drill), 0o644); err != nil {
-		t.Fatal(err)
-	}
-	if b.passes(t, "own.yaml") == nil {
+	if b.passes(t, testenv.TempFile(t, "own.yaml", drill)) == nil {
 		return
 	}
 	files, err := filepath.Glob(filepath.Join(b.dir, "etcdrill-runs", "own-*", "events.ndjson"))
@@ -300,11 +331,7 @@ func inEngine(t *testing.T, lab string) (out []string) {
 		if kind == "container" {
 			args = append(args, "-a")
 		}
-		found, err := exec.Command("docker", args...).CombinedOutput()
-		if err != nil {
-			t.Fatalf("docker %q: %v %s", args, err, found)
-		}
-		for id := range strings.Lines(string(found)) {
+		for id := range strings.Lines(runHere(t, "docker", args...)) {
 			out = append(out, kind+" "+strings.TrimSpace(id))
 		}
 	}
@@ -346,43 +373,26 @@ func (b *backend) kills(t *testing.T, drill string, times int, most time.Duratio
 		if stays {
 			steps += "  - {do: wait, for: 5m}\n"
 		}
-		if err := os.WriteFile(filepath.Join(b.dir, "killed.yaml"), []byte(steps), 0o644); err != nil {
-			t.Fatal(err)
-		}
-
-		var said bytes.Buffer
-		cmd := b.command("run", "killed.yaml", "-q", "--seed", strconv.Itoa(i+1))
-		cmd.Stderr, cmd.Stdout = &said, &said
-		if err := cmd.Start(); err != nil {
-			t.Fatal(err)
-		}
-		t.Cleanup(func() { _ = cmd.Process.Kill() })
+		run := startInBackground(t, b.command("run", testenv.TempFile(t, "killed.yaml", steps), "-q", "--seed", strconv.Itoa(i+1)))
 		if stays {
 			waitFor(t, "the lab to show on its hosts", func() bool { return len(left()) > 0 })
 		}
 		after := time.Duration(moments.Int64N(int64(most)))
 		time.Sleep(after) // the moment is the point of this test
-		cmd.Process.Kill()
-		cmd.Wait()
+		run.kill()
+		t.Logf("kill %d came after %s:\n%s", i+1, after, run.said())
 		if len(left()) > 0 {
 			seen++
 		}
-		for n := range 2 { // the second time changes nothing
-			out, err := b.command("gc").CombinedOutput()
-			if err != nil || n > 0 && !strings.Contains(string(out), "nothing left behind") {
-				t.Fatalf("kill %d after %s: gc %d: %v\n%s\n%s", i+1, after, n+1, err, out, said.String())
-			}
-			if b.driver == "local" && strings.Contains(string(out), "heal") {
-				t.Fatalf("kill %d after %s: gc tries to heal what ended with the lab:\n%s", i+1, after, out)
-			}
+		if out := b.swept(t); b.driver == "local" && strings.Contains(out, "heal") {
+			t.Fatalf("gc tries to heal what ended with the lab:\n%s", out)
 		}
-		home := filepath.Join(b.dir, "home")
-		labs, err := filepath.Glob(filepath.Join(home, b.driver, "*"))
+		labs, err := filepath.Glob(filepath.Join(b.home(), b.driver, "*"))
 		if err != nil {
 			t.Fatal(err)
 		}
 		if labs = append(labs, left()...); len(labs) > 0 {
-			t.Fatalf("kill %d after %s: left after gc: %q\n%s", i+1, after, labs, said.String())
+			t.Fatalf("left after gc: %q", labs)
 		}
 	}
 	t.Logf("%d of %d left something for gc", seen, times)

@@ -9,6 +9,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/etcdrill/etcdrill/fixtures/testenv"
 	"github.com/etcdrill/etcdrill/lab/teach/class"
 )
 
@@ -44,16 +45,7 @@ func TestClass(t *testing.T) {
 	teach := func(button string, what map[string]any) {
 		t.Helper()
 		body, _ := json.Marshal(what)
-		r, err := http.NewRequest("POST", "http://"+teacher.Host+"/teacher/"+button, strings.NewReader(string(body)))
-		if err != nil {
-			t.Fatal(err)
-		}
-		r.Header.Set("Authorization", "Bearer "+teacher.Fragment)
-		answer, err := http.DefaultClient.Do(r)
-		if err != nil {
-			t.Fatal(err)
-		}
-		answer.Body.Close()
+		answer, _ := testenv.Ask(t, "POST", "http://"+teacher.Host+"/teacher/"+button, string(body), "Authorization", "Bearer "+teacher.Fragment)
 		if answer.StatusCode != http.StatusNoContent {
 			t.Fatalf("%s: %s", button, answer.Status)
 		}

@@ -3,7 +3,6 @@ package main
 import (
 	"bytes"
 	"context"
-	"encoding/json"
 	"fmt"
 	"math/rand/v2"
 	"os"
@@ -19,10 +18,8 @@ import (
 
 	clientv3 "go.etcd.io/etcd/client/v3"
 
-	"github.com/etcdrill/etcdrill/drivers"
 	"github.com/etcdrill/etcdrill/drivers/local/labtest"
 	"github.com/etcdrill/etcdrill/lab"
-	"github.com/etcdrill/etcdrill/lab/engine"
 	"github.com/etcdrill/etcdrill/lab/etcd"
 	"github.com/etcdrill/etcdrill/lab/exit"
 	"github.com/etcdrill/etcdrill/lab/recovery/incident"
@@ -75,7 +72,7 @@ func seeds(t *testing.T, text string) (first, last int) {
 
 // damaged is a lab that is damaged at random.
 type damaged struct {
-	raised
+	*raised
 	random *rand.Rand
 	images map[string][]string // of disks, by node
 
@@ -89,10 +86,7 @@ type damaged struct {
 }
 
 func newDamaged(t *testing.T, seed int, release string) *damaged {
-	b := here(t)
-	d := &damaged{raised: raised{backend: b, t: t, id: "damaged", home: filepath.Join(b.dir, "home"), parts: engine.NewParts(), starts: map[string]int{}},
-		random: rand.New(rand.NewPCG(uint64(seed), 0)), images: map[string][]string{}}
-	t.Cleanup(func() { d.command("down", d.id) })
+	d := &damaged{raised: prepareLab(t, here(t), "damaged"), random: rand.New(rand.NewPCG(uint64(seed), 0)), images: map[string][]string{}}
 	args := []string{"up", d.id, "--etcd", museum(release), "--heartbeat", "50ms", "--election", "500ms", "--members", fmt.Sprint(3 + 2*(seed%5/4))}
 	if seed%7 < 2 { // the logs of the members begin late
 		args = append(args, "--snapshot-count", "40", "--catch-up-entries", "10")
@@ -103,13 +97,7 @@ func newDamaged(t *testing.T, seed int, release string) *damaged {
 		d.must("exec", "etcdctl", "user", "grant-role", "root", "root")
 		d.must("exec", "etcdctl", "auth", "enable")
 	}
-	drv, err := drivers.New(b.driver, drivers.Options{Binary: b.binary, Root: d.home})
-	if err == nil {
-		d.cluster, err = drv.Open(t.Context(), d.id)
-	}
-	if err != nil {
-		t.Fatal(err)
-	}
+	d.open()
 	return d
 }
 
@@ -246,7 +234,7 @@ func (d *damaged) damage() {
 		time.Sleep(2 * time.Second)
 		stop()
 	}
-	d.left = d.onDisks(d.home)
+	d.left = d.onDisks(d.home())
 	d.t.Logf("%d writes were acknowledged, and %d are still on a disk", len(d.acked), len(d.left))
 }
 
@@ -291,26 +279,17 @@ func (d *damaged) onDisks(dir string) []string {
 func (d *damaged) followAdvice() {
 	d.t.Helper()
 	for range 15 {
-		cmd := d.backend.command("status", d.id, "-o", "json")
-		said, err := cmd.Output()
-		var status struct {
-			Advice []incident.Advice
-		}
-		if err == nil {
-			err = json.Unmarshal(said, &status)
-		}
-		if err != nil {
-			d.t.Fatalf("status: %v: %s", err, said)
-		}
-		if len(status.Advice) == 0 {
+		advice, err := d.readAdvice()
+		failOn(d.t, err)
+		if len(advice) == 0 {
 			return
 		}
 		// Different histories are first described, without a command.
-		first := slices.IndexFunc(status.Advice, func(a incident.Advice) bool { return a.Command != "" })
+		first := slices.IndexFunc(advice, func(a incident.Advice) bool { return a.Command != "" })
 		if first < 0 {
-			d.t.Fatalf("no command helps: %+v", status.Advice)
+			d.t.Fatalf("no command helps: %+v", advice)
 		}
-		a := status.Advice[first]
+		a := advice[first]
 		args := strings.Fields(a.Command)
 		out, code := d.command(args[1:]...)
 		d.t.Logf("%s: %s: exit %d", a.What, a.Command, code)
@@ -349,7 +328,7 @@ func (d *damaged) answer(args []string, out string) [][]string {
 	case only == nil:
 		return nil
 	case d.random.IntN(2) == 0:
-		others := slices.DeleteFunc(d.names(), func(name string) bool { return name == only[1] })
+		others := slices.DeleteFunc(d.cluster.Names(), func(name string) bool { return name == only[1] })
 		return [][]string{{"do", "stop", strings.Join(others, ",")}, {"recover-quorum", "--member", only[1]}}
 	case args[1] == "repair":
 		return [][]string{append(args, "--member", only[1])}
@@ -368,18 +347,10 @@ func (d *damaged) richest() string {
 	return best
 }
 
-func (d *damaged) names() []string {
-	var out []string
-	for _, m := range d.cluster.Nodes {
-		out = append(out, m.Name)
-	}
-	return out
-}
-
 func (d *damaged) verify() {
 	d.t.Helper()
 	ctx := inTime(d.t)
-	d.here = d.names()
+	d.here = d.cluster.Names()
 	d.look() // all are members, and have the same data
 	cli := labtest.Connect(d.t, d.cluster)
 	r, err := cli.Get(ctx, "write-", clientv3.WithPrefix(), clientv3.WithKeysOnly())
@@ -395,7 +366,7 @@ func (d *damaged) verify() {
 	if len(lost) > 0 && len(d.asked) == 0 {
 		d.t.Errorf("lost without a question: %d writes that a disk still had, such as %s", len(lost), lost[0])
 	}
-	if now := d.onDisks(d.home); len(now) < len(d.left) {
+	if now := d.onDisks(d.home()); len(now) < len(d.left) {
 		d.t.Errorf("%d of %d writes are on no disk any more, not even in data that was kept", len(d.left)-len(now), len(d.left))
 	}
 }

@@ -2,7 +2,6 @@ package main
 
 import (
 	"encoding/json"
-	"os"
 	"os/exec"
 	"slices"
 	"strings"
@@ -23,16 +22,10 @@ func TestDoctorNamesTheCause(t *testing.T) {
 	if !slices.Contains(musts(), "kube") {
 		t.Skip("make test-kube runs it")
 	}
-	b := &backend{driver: "docker", dir: t.TempDir(), binary: os.Getenv("ETCDRILL_BINARY")}
-	must := func(args ...string) {
-		t.Helper()
-		if out, err := b.command(args...).CombinedOutput(); err != nil {
-			t.Fatalf("etcdrill %s: %v\n%s", strings.Join(args, " "), err, out)
-		}
-	}
+	b := built(t, "docker", "")
 	id := ownName("sick")
 	t.Cleanup(func() { _ = b.command("down", id).Run() })
-	must("up", id, "--members", "3", "--control-planes", "1", "--kubeadm", "--quota", "16MiB", "--disk", "512MiB")
+	b.must(t, "up", id, "--members", "3", "--control-planes", "1", "--kubeadm", "--quota", "16MiB", "--disk", "512MiB")
 	server := kube.ManifestPath("kube-apiserver")
 	for _, c := range []struct {
 		name        string
@@ -52,7 +45,7 @@ func TestDoctorNamesTheCause(t *testing.T) {
 		if c.known && !triesAll() {
 			continue
 		}
-		must(c.inject...)
+		b.must(t, c.inject...)
 		var found []string
 		explained := func() bool {
 			return len(found) > 0 && strings.Contains(found[0], c.says) && strings.Contains(found[0], c.fix)
@@ -65,7 +58,7 @@ func TestDoctorNamesTheCause(t *testing.T) {
 		if !explained() {
 			t.Errorf("%s: want first %q with %q, got %q", c.name, c.says, c.fix, found)
 		}
-		must(c.end...)
+		b.must(t, c.end...)
 	}
 }
 

@@ -17,6 +17,7 @@ import (
 
 	"github.com/etcdrill/etcdrill/cmd/internal/triage"
 	"github.com/etcdrill/etcdrill/drivers"
+	"github.com/etcdrill/etcdrill/fixtures/testenv"
 	"github.com/etcdrill/etcdrill/lab"
 	"github.com/etcdrill/etcdrill/lab/drill"
 	"github.com/etcdrill/etcdrill/lab/engine"
@@ -221,11 +222,9 @@ cluster: {members: 1}
 steps:
   - {do: requests, send: [put a, del a, compact rev=now physical, watch a rev=compacted no-put]}
 `
-	if err := os.WriteFile(filepath.Join(b.dir, "silent.yaml"), []byte(drill), 0o644); err != nil {
-		t.Fatal(err)
-	}
-	b.expect(t, exit.Fail, "the deletion of a at revision 3", "run", "silent.yaml", "--etcd", "3.5.12", "-o", "json")
-	b.expect(t, exit.Pass, "", "run", "silent.yaml", "--etcd", "3.5.35")
+	file := testenv.TempFile(t, "silent.yaml", drill)
+	b.expect(t, exit.Fail, "the deletion of a at revision 3", "run", file, "--etcd", "3.5.12", "-o", "json")
+	b.expect(t, exit.Pass, "", "run", file, "--etcd", "3.5.35")
 }
 
 // A run that is killed at any moment leaves nothing that gc does not remove.
@@ -252,7 +251,7 @@ steps:
   - {break: cut, member: leader, as: cut}
   - {do: wait, for: 300ms}
 `
-	b.kills(t, drill, 3, 4*time.Second, func() []string { return labelled(t, filepath.Join(b.dir, "home")) })
+	b.kills(t, drill, 3, 4*time.Second, func() []string { return labelled(t, b.home()) })
 }
 
 // labelled finds processes that belong to a lab below home.

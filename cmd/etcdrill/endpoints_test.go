@@ -13,7 +13,6 @@ import (
 	"encoding/json"
 	"encoding/pem"
 	"fmt"
-	"io"
 	"io/fs"
 	"net"
 	"os"
@@ -21,7 +20,6 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
-	"sync/atomic"
 	"testing"
 	"time"
 
@@ -38,13 +36,13 @@ import (
 
 const endpointPassword = "hush:hush"
 
-// hiddenCluster has three members with TLS and authentication. They advertise ports that only lead to them while open is set.
+// hiddenCluster has three members with TLS and authentication. They advertise ports that only lead to them after open.
 type hiddenCluster struct {
-	cert, key string // one certificate is the CA, and that of servers and clients
-	addrs     []string
-	members   []*exec.Cmd
-	open      atomic.Bool
-	client    *clientv3.Client
+	cert, key  string // one certificate is the CA, and that of servers and clients
+	addrs      []string
+	members    []*exec.Cmd
+	advertised []*relay
+	client     *clientv3.Client
 }
 
 func failOn(t *testing.T, err error) {
@@ -52,27 +50,6 @@ func failOn(t *testing.T, err error) {
 	if err != nil {
 		t.Fatal(err)
 	}
-}
-
-// forwardPort passes connections on to the address that to returns, or closes them if that is empty.
-func forwardPort(t *testing.T, to func() string) string {
-	l := testenv.Listen(t)
-	pipe := func(a, b net.Conn) {
-		_, _ = io.Copy(a, b)
-		_ = a.Close()
-	}
-	go func() {
-		for in, err := l.Accept(); err == nil; in, err = l.Accept() {
-			out, err := net.Dial("tcp", to())
-			if err != nil {
-				_ = in.Close()
-				continue
-			}
-			go pipe(in, out)
-			go pipe(out, in)
-		}
-	}()
-	return l.Addr().String()
 }
 
 func writeSelfSigned(t *testing.T, until time.Time) (certFile, keyFile string) {
@@ -83,9 +60,8 @@ func writeSelfSigned(t *testing.T, until time.Time) (certFile, keyFile string) {
 	failOn(t, err)
 	secret, err := x509.MarshalPKCS8PrivateKey(key)
 	failOn(t, err)
-	certFile, keyFile = filepath.Join(t.TempDir(), "cert"), filepath.Join(t.TempDir(), "key")
-	failOn(t, os.WriteFile(certFile, pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: cert}), 0o600))
-	failOn(t, os.WriteFile(keyFile, pem.EncodeToMemory(&pem.Block{Type: "PRIVATE KEY", Bytes: secret}), 0o600))
+	certFile = testenv.TempFile(t, "cert", pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: cert}))
+	keyFile = testenv.TempFile(t, "key", pem.EncodeToMemory(&pem.Block{Type: "PRIVATE KEY", Bytes: secret}))
 	return certFile, keyFile
 }
 
@@ -96,26 +72,18 @@ func startHidden(t *testing.T) *hiddenCluster {
 	self, err := os.Executable()
 	failOn(t, err)
 	failOn(t, os.Symlink(cmp.Or(os.Getenv("ETCDRILL_TEST_ETCD"), self), filepath.Join(dir, "etcd")))
-	var held []net.Listener
-	var peers, advertised []string
-	reserve := func() string {
-		l, err := net.Listen("tcp", "127.0.0.1:0")
-		failOn(t, err)
-		held = append(held, l)
-		return l.Addr().String()
-	}
-	for i := range 3 {
-		addr := reserve()
-		c.addrs, peers = append(c.addrs, addr), append(peers, fmt.Sprintf("m%d=http://%s", i+1, reserve()))
-		advertised = append(advertised, forwardPort(t, func() string { return map[bool]string{true: addr}[c.open.Load()] }))
-	}
-	for _, l := range held {
-		failOn(t, l.Close())
+	c.advertised = []*relay{newRelay(t), newRelay(t), newRelay(t)}
+	free := testenv.FreeAddresses(t, 6)
+	c.addrs = free[:3]
+	var peers []string
+	for i, addr := range free[3:] {
+		peers = append(peers, fmt.Sprintf("m%d=http://%s", i+1, addr))
 	}
 	for i, addr := range c.addrs {
 		name, peer, _ := strings.Cut(peers[i], "=")
 		cmd := exec.Command(filepath.Join(dir, "etcd"), "--name", name, "--data-dir", filepath.Join(dir, name), "--initial-cluster", strings.Join(peers, ","),
-			"--listen-peer-urls", peer, "--initial-advertise-peer-urls", peer, "--listen-client-urls", "https://"+addr, "--advertise-client-urls", "https://"+advertised[i],
+			"--listen-peer-urls", peer, "--initial-advertise-peer-urls", peer, "--listen-client-urls", "https://"+addr,
+			"--advertise-client-urls", "https://"+c.advertised[i].addr(),
 			"--cert-file", c.cert, "--key-file", c.key, "--trusted-ca-file", c.cert, "--client-cert-auth", "--bcrypt-cost", "4", "--quota-backend-bytes", "2097152")
 		failOn(t, cmd.Start())
 		c.members = append(c.members, cmd)
@@ -137,6 +105,12 @@ func startHidden(t *testing.T) *hiddenCluster {
 	failOn(t, err)
 	t.Cleanup(func() { _ = c.client.Close() })
 	return c
+}
+
+func (c *hiddenCluster) open() {
+	for i, r := range c.advertised {
+		r.leads("tcp", c.addrs[i])
+	}
 }
 
 func (c *hiddenCluster) kill(i int) {
@@ -168,7 +142,7 @@ func isolateEtcdctl(t *testing.T) (home string) {
 
 func TestEndpointsUsage(t *testing.T) {
 	isolateEtcdctl(t)
-	at := " --endpoints " + forwardPort(t, func() string { return "" })
+	at := " --endpoints " + newRelay(t).addr()
 	for line, says := range map[string]string{
 		"snapshot save --lab x" + at:                      "can't be combined with --lab",
 		"doctor --inventory x" + at:                       "can't be combined with --inventory",
@@ -225,8 +199,7 @@ func TestEndpoints(t *testing.T) {
 	failOn(t, json.Unmarshal([]byte(runExpecting(t, exit.Pass, save+at, "is not compared")), &first))
 
 	// A balancer.
-	var turn atomic.Int64
-	balancer := forwardPort(t, func() string { return c.addrs[turn.Add(1)%3] })
+	balancer := newRelay(t, append([]string{"tcp"}, c.addrs...)...).addr()
 	failOn(t, json.Unmarshal([]byte(runExpecting(t, exit.Pass, save+" --endpoints "+balancer)), &second))
 	if !slices.Equal(second.Pruned, []string{first.Name}) {
 		t.Errorf("pruned %q, want %s", second.Pruned, first.Name)
@@ -234,7 +207,7 @@ func TestEndpoints(t *testing.T) {
 	runExpecting(t, exit.Pass, "snapshot verify latest --store "+store+" --identity "+identity)
 
 	// The advertised URLs work.
-	c.open.Store(true)
+	c.open()
 	if out := runExpecting(t, exit.Pass, "status"+at, "up leader") + runExpecting(t, exit.Pass, save+at); strings.Count(out, " up ") != 3 {
 		t.Errorf("expected three members that are up: %s", out)
 	}
@@ -251,22 +224,19 @@ func TestEndpoints(t *testing.T) {
 
 	c.kill((follower + 1) % 3)
 	c.kill((follower + 2) % 3)
-	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
-	defer cancel()
-	failOn(t, lab.Until(ctx, "the leader to be missed", func(ctx context.Context) error {
+	testenv.Until(t, time.Minute, "the leader to be missed", func(ctx context.Context) error {
 		if s, err := c.client.Status(ctx, c.addrs[follower]); err == nil && s.Leader != 0 {
 			return fmt.Errorf("it follows %x", s.Leader)
 		}
 		return nil
-	}))
+	})
 	runExpecting(t, exit.Fail, "doctor"+at, fmt.Sprintf("m%d has no leader", follower+1))
 
 	for _, dir := range []string{home, store} {
-		failOn(t, filepath.WalkDir(dir, func(file string, _ fs.DirEntry, err error) error {
-			if data, _ := os.ReadFile(file); bytes.Contains(data, []byte(endpointPassword)) {
+		walk(t, dir, func(file string, _ fs.FileMode, data []byte) {
+			if bytes.Contains(data, []byte(endpointPassword)) {
 				t.Errorf("%s has the password", file)
 			}
-			return err
-		}))
+		})
 	}
 }

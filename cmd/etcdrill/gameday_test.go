@@ -7,6 +7,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/etcdrill/etcdrill/fixtures/testenv"
 	"github.com/etcdrill/etcdrill/lab/exit"
 )
 
@@ -32,13 +33,11 @@ func TestGameDayJudgesRepairs(t *testing.T) {
 			t.Parallel()
 			b := here(t)
 			text := helpOf(t, "gameday", c.disaster, "--print", "--", "sh", "-c", c.runbook)
-			if err := os.WriteFile(filepath.Join(b.dir, "day.yaml"), []byte(text), 0o600); err != nil {
-				t.Fatal(err)
-			}
-			b.expect(t, exit.Usage, "--allow-commands", "run", "day.yaml")
-			b.expect(t, exit.Usage, "break disaster: not allowed", "run", "day.yaml", "--allow-commands", "--adopt", "a", "--confirm", "a")
+			file := testenv.TempFile(t, "day.yaml", text)
+			b.expect(t, exit.Usage, "--allow-commands", "run", file)
+			b.expect(t, exit.Usage, "break disaster: not allowed", "run", file, "--allow-commands", "--adopt", "a", "--confirm", "a")
 
-			cmd := b.command("run", "day.yaml", "--allow-commands")
+			cmd := b.command("run", file, "--allow-commands")
 			cmd.Env = append(cmd.Env, "PATH="+b.dir+":"+os.Getenv("PATH"))
 			b.playGameDay(t, cmd, c.mistake)
 		})

@@ -7,7 +7,6 @@ import (
 	"maps"
 	"math/rand/v2"
 	"os"
-	"os/exec"
 	"path/filepath"
 	"regexp"
 	"slices"
@@ -15,7 +14,6 @@ import (
 	"testing"
 	"time"
 
-	"github.com/creack/pty"
 	"github.com/spf13/cobra"
 
 	"github.com/etcdrill/etcdrill/cmd/etcdrill/internal/cli"
@@ -149,7 +147,7 @@ sed 's/:23/:24/g; s#lib/etcd#lib/events --quota-backend-bytes 8000000#' etcd.ser
 systemctl enable -q --now --no-block events`, 1, 2, 3)
 
 	c := &twoClusters{site: s, other: s.operator()}
-	c.first = &operator{t: t, dir: c.other.dir, target: []string{"--inventory", s.inventory, "--unit", "events"}}
+	c.first = &operator{t: t, backend: c.other.backend, target: []string{"--inventory", s.inventory, "--unit", "events"}}
 	c.colleague = newOperator(t, "--inventory", s.renamed(), "--unit", "events")
 	s.on("for i in $(seq 9); do retry 120 etcdctl --endpoints 127.0.0.1:2479 put shop/$i value-$i; done; etcdctl del shop/7", 1)
 	c.otherDir = c.other.save("snapshot", "good")
@@ -194,9 +192,7 @@ retry 120 etcdctl member list; retry 120 etcdctl get --prefix ""`
 
 func (c *twoClusters) interruptRestart() {
 	restart := c.first.plan("", "member", "rolling-restart", "--member", "machine3")[0]
-	if err := killAfter(c.first.command(restart...), c.first.home(), 2); !wasKilled(err) {
-		c.t.Fatalf("the restart was not killed: %v", err)
-	}
+	c.first.expectKilled(c.t, 2, restart...)
 }
 
 const putLarge = `head -c 500000 /dev/zero | tr '\0' x | etcdctl --endpoints 127.0.0.1:2479 put large`
@@ -283,7 +279,7 @@ func (c *twoClusters) changeTwice(args []string, refusal string) {
 
 // awaitLock lets the confirmed command go first, so that the colleague meets it at work.
 func (c *twoClusters) awaitLock(q *question) {
-	for len(q.rest) == 0 && c.on("find /run -maxdepth 1 -name 'etcdrill-*.lock' -newermt '-10 seconds'", 1) == "" {
+	for !q.hasEnded() && c.on("find /run -maxdepth 1 -name 'etcdrill-*.lock' -newermt '-10 seconds'", 1) == "" {
 		time.Sleep(200 * time.Millisecond)
 	}
 }
@@ -308,47 +304,27 @@ func (c *twoClusters) verify() {
 
 // question is a command on a terminal that waits for its code.
 type question struct {
-	t          *testing.T
-	cmd        *exec.Cmd
-	terminal   *os.File
+	*background
 	plan, code string // no code if it has ended without a question
-	rest       chan []byte
 }
 
 func (o *operator) awaitQuestion(args ...string) *question {
 	o.t.Helper()
-	q := &question{t: o.t, cmd: o.command(slices.Concat(args, o.target)...), rest: make(chan []byte, 1)}
-	var err error
-	if q.terminal, err = pty.Start(q.cmd); err != nil {
-		o.t.Fatal(err)
-	}
-	o.t.Cleanup(func() {
-		_ = q.cmd.Process.Kill()
-		_ = q.terminal.Close()
-	})
-
+	q := &question{background: startOnTerminal(o.t, o.command(slices.Concat(args, o.target)...))}
 	asks := regexp.MustCompile(`Type (\w+) to go ahead`)
-	for buffer := make([]byte, 4096); err == nil && q.code == ""; {
-		var n int
-		n, err = q.terminal.Read(buffer)
-		q.plan += string(buffer[:n])
-		if m := asks.FindStringSubmatch(q.plan); m != nil {
-			q.code = m[1]
-		}
+	q.await("the question", func(said string) bool { return q.hasEnded() || asks.MatchString(said) })
+	q.plan = q.said()
+	if m := asks.FindStringSubmatch(q.plan); m != nil {
+		q.code = m[1]
 	}
-	go func() {
-		rest, _ := io.ReadAll(q.terminal)
-		q.rest <- rest
-	}()
 	return q
 }
 
 // answer types the code, and declines any further question.
-func (q *question) answer() { fmt.Fprintf(q.terminal, "%s\n\n", q.code) }
+func (q *question) answer() { fmt.Fprintf(q.keyboard, "%s\n\n", q.code) }
 
 func (q *question) wait() (said string, passed bool) {
-	said = string(<-q.rest)
-	err := q.cmd.Wait()
-	q.t.Logf("%q: %v\n%s%s", q.cmd.Args[1:], err, q.plan, said)
-	return said, err == nil
+	<-q.ended
+	q.t.Logf("%q: %s\n%s", q.cmd.Args[1:], q.cmd.ProcessState, q.said())
+	return strings.TrimPrefix(q.said(), q.plan), q.cmd.ProcessState.Success()
 }

@@ -50,13 +50,7 @@ func (g guests) reach(t *testing.T, user string) *backend {
 		text = fmt.Appendf(text, "- {name: %s, address: 127.0.0.1, port: %d, internal: %s, user: %s, identity: %q, known-hosts: %q}\n",
 			m.Name, m.Port, m.Internal(), user, m.Identity(), m.KnownHosts())
 	}
-	b := elsewhere(t, "local")
-	b.driver = "ssh"
-	b.inventory = filepath.Join(b.dir, "hosts.yaml")
-	if err := os.WriteFile(b.inventory, text, 0o600); err != nil {
-		t.Fatal(err)
-	}
-	return b
+	return built(t, "ssh", testenv.TempFile(t, "hosts.yaml", text))
 }
 
 // run runs a script as root on each guest.
@@ -93,7 +87,7 @@ func (g guests) installSite(t *testing.T) *teamSite {
 
 	b := g.reach(t, "deploy")
 	b.driver = "local"
-	s := &teamSite{backend: b, machines: b.dir}
+	s := &teamSite{backend: b, machines: filepath.Dir(b.inventory)}
 	s.script, _ = filepath.Abs("../../fixtures/gameday/site")
 	var logins []byte
 	for _, m := range g {

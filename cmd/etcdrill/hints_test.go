@@ -31,20 +31,25 @@ func TestHintsNameCommandsAndFlagsThatExist(t *testing.T) {
 		}
 	}
 
-	err := filepath.WalkDir("../..", func(file string, _ fs.DirEntry, err error) error {
-		if !strings.HasSuffix(file, ".go") || strings.HasSuffix(file, "_test.go") {
-			return err
-		}
-		for _, text := range listStrings(readAll(t, file)) {
+	for file, source := range readSources(t) {
+		for _, text := range listStrings(source) {
 			for _, problem := range checkHints(root, text) {
 				t.Errorf("%s: %s", file, problem)
 			}
 		}
-		return nil
-	})
-	if err != nil {
-		t.Fatal(err)
 	}
+}
+
+// readSources returns the Go files of the repository by their paths, except the tests.
+func readSources(t *testing.T) map[string]string {
+	sources := map[string]string{}
+	failOn(t, filepath.WalkDir("../..", func(file string, _ fs.DirEntry, err error) error {
+		if strings.HasSuffix(file, ".go") && !strings.HasSuffix(file, "_test.go") {
+			sources[file] = readAll(t, file)
+		}
+		return err
+	}))
+	return sources
 }
 
 func TestCommandsOfRemediesAreParsed(t *testing.T) {

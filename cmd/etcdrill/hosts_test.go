@@ -1,7 +1,7 @@
 package main
 
 import (
-	"bytes"
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -63,12 +63,14 @@ func runFixture(t *testing.T, script string, args ...string) {
 	runHere(t, "../../fixtures/"+script, args...)
 }
 
-func inTime(t *testing.T) context.Context {
+func timeLimit() time.Duration {
 	if slices.Contains(musts(), "vm") { // emulated, perhaps
-		return testenv.Within(t, 10*time.Minute)
+		return 10 * time.Minute
 	}
-	return testenv.Within(t, 3*time.Minute)
+	return 3 * time.Minute
 }
+
+func inTime(t *testing.T) context.Context { return testenv.Within(t, timeLimit()) }
 
 // broken is a drill that breaks and then waits for what is to come.
 const broken = `apiVersion: etcdrill/v1
@@ -88,17 +90,7 @@ expect:
 // code 3 and words that say why. It returns the events of the run.
 func (b *backend) breaks(t *testing.T, drill string, now func(), says ...string) []lab.Event {
 	t.Helper()
-	if err := os.WriteFile(filepath.Join(b.dir, "broken.yaml"), []byte(drill), 0o644); err != nil {
-		t.Fatal(err)
-	}
-	var said bytes.Buffer
-	cmd := b.command("run", "broken.yaml")
-	cmd.Stderr, cmd.Stdout = &said, &said
-	if err := cmd.Start(); err != nil {
-		t.Fatal(err)
-	}
-	ended := make(chan error, 1)
-	go func() { ended <- cmd.Wait() }()
+	run := startInBackground(t, b.command("run", testenv.TempFile(t, "broken.yaml", drill)))
 	events := func() []lab.Event {
 		files, _ := filepath.Glob(filepath.Join(b.dir, "etcdrill-runs", "broken-*", "events.ndjson"))
 		if len(files) != 1 {
@@ -115,56 +107,21 @@ func (b *backend) breaks(t *testing.T, drill string, now func(), says ...string)
 		}
 		return n
 	}
-	err := lab.Until(inTime(t), "the faults to bite", func(context.Context) error {
-		select {
-		case err := <-ended:
-			t.Fatalf("it ended: %v\n%s", err, said.String())
-		default:
-		}
-		if bite() < strings.Count(drill, "break:") {
-			return errors.New("not yet")
-		}
-		return nil
-	})
-	if err != nil {
-		cmd.Process.Kill()
-		t.Fatal(err)
-	}
+	run.await("the faults to bite", func(string) bool { return bite() >= strings.Count(drill, "break:") })
 	now()
 	start := time.Now()
-	select {
-	case err = <-ended:
-	case <-inTime(t).Done():
-		cmd.Process.Kill()
-		t.Fatal("it did not end in time")
-	}
+	run.expect(exit.Trouble, says...)
 	t.Logf("ended after %s", time.Since(start).Round(100*time.Millisecond))
-	if ended := (*exec.ExitError)(nil); !errors.As(err, &ended) || ended.ExitCode() != exit.Trouble {
-		t.Errorf("%v, want exit code %d", err, exit.Trouble)
-	}
-	for _, s := range says {
-		if !strings.Contains(unfolded(said.String()), s) {
-			t.Errorf("it does not say %q:\n%s", s, said.String())
-		}
-	}
-	if t.Failed() {
-		t.Log(said.String())
-	}
 	return events()
 }
 
 // unfolded is what was said, however its lines were broken.
 func unfolded(said string) string { return strings.Join(strings.Fields(said), " ") }
 
-// swept wants that gc removes what is left, and then finds nothing.
-func (b *backend) swept(t *testing.T) {
+// swept wants that gc removes what is left, and then finds nothing. It returns the output of both.
+func (b *backend) swept(t *testing.T) string {
 	t.Helper()
-	for n := range 2 {
-		out, err := b.command("gc").CombinedOutput()
-		if err != nil || n > 0 && !strings.Contains(string(out), "nothing left behind") {
-			t.Errorf("gc %d: %v\n%s", n+1, err, out)
-		}
-	}
+	return b.must(t, "gc") + b.expect(t, exit.Pass, "nothing left behind", "gc")
 }
 
 // login is where a host's ssh server listens.
@@ -184,17 +141,13 @@ func (b *backend) behindRelays(t *testing.T, hosts []*ssh.Host) (relays []*relay
 		relays = append(relays, r)
 		for _, line := range strings.Split(readAll(t, m.Login.KnownHosts[0]), "\n") {
 			if who, key, ok := strings.Cut(line, " "); ok && who == knownhosts.Normalize(login(h)) {
-				known += knownhosts.Normalize(r.listen.Addr().String()) + " " + key + "\n"
+				known += knownhosts.Normalize(r.addr()) + " " + key + "\n"
 			}
 		}
-		inside := m.Internal
-		if inside == "" {
-			inside = m.Login.Address
-		}
-		_, port, _ := net.SplitHostPort(r.listen.Addr().String())
+		_, port, _ := net.SplitHostPort(r.addr())
 		inventory += fmt.Sprintf(
 			"  - {name: machine%d, address: 127.0.0.1, port: %s, internal: %s, user: %s, identity: %s, known-hosts: known}\n",
-			i+1, port, inside, m.Login.User, m.Login.Identity[0])
+			i+1, port, cmp.Or(m.Internal, m.Login.Address), m.Login.User, m.Login.Identity[0])
 	}
 	for name, text := range map[string]string{"known": known, "hosts.yaml": inventory} {
 		if err := os.WriteFile(filepath.Join(b.dir, name), []byte(text), 0o600); err != nil {
@@ -242,6 +195,14 @@ func readAll(t *testing.T, file string) string {
 	return string(testenv.ReadFile(t, file))
 }
 
+// readClock returns how far the clock of a host is ahead.
+func readClock(t *testing.T, h lab.Host) time.Duration {
+	t.Helper()
+	off, _, err := lab.ReadClockOffset(inTime(t), h)
+	failOn(t, err)
+	return off
+}
+
 // Hosts that hear nothing more of etcdrill, which lives, undo what was done to
 // them and end their members; and when it can reach them again, that is said.
 //
@@ -258,23 +219,10 @@ func TestNetworkGoneElsewhere(t *testing.T) {
 			drill = strings.Replace(drill, "members: 3", "members: 3, heartbeat: 500ms, election: 5s", 1)
 			drill = strings.Replace(drill, "steps:\n", "steps:\n  - {break: clock-step, member: all, by: 2h, as: late, within: 5m}\n", 1)
 		}
-		ahead := func(h *ssh.Host) time.Duration {
-			off, _, err := lab.ReadClockOffset(inTime(t), h)
-			if err != nil {
-				t.Fatal(err)
-			}
-			return off
-		}
 		for i, h := range hosts {
-			clocks[i] = ahead(h)
+			clocks[i] = readClock(t, h)
 		}
-		rules := func(h *ssh.Host) string {
-			out, err := h.Run(inTime(t), lab.Cmd{Dir: "/", Argv: []string{"sh", "-c", "nft list tables; iptables -w -S"}})
-			if err != nil {
-				t.Fatal(err)
-			}
-			return string(out.Stdout)
-		}
+		rules := func(h *ssh.Host) string { return runScript(t, h, "set +e; nft list tables; iptables -w -S") }
 		b.breaks(t, drill, func() {
 			if !strings.Contains(rules(hosts[1]), "etcdrill-") {
 				t.Logf("links are not cut by the kernel of %s", hosts[1].Name())
@@ -287,7 +235,7 @@ func TestNetworkGoneElsewhere(t *testing.T) {
 					if r := rules(h); strings.Contains(r, "etcdrill-") {
 						return errors.New(r)
 					}
-					if off := ahead(h) - clocks[i]; off.Abs() > 5*time.Second {
+					if off := readClock(t, h) - clocks[i]; off.Abs() > 5*time.Second {
 						return fmt.Errorf("its clock is off by %s", off)
 					}
 					out, err := h.Run(ctx, lab.Cmd{Dir: "/", Argv: []string{"sh", "-c", "systemctl list-units --plain --no-legend --state=active 'etcdrill-broken-*-etcd.service'"}})
@@ -322,18 +270,8 @@ func TestNoRoomElsewhere(t *testing.T) {
 			t.Fatal(err)
 		}
 		defer full.Run(context.Background(), lab.Cmd{Dir: "/", Argv: []string{"umount", "-l", "/var/lib/etcdrill"}})
-		out, err := b.command("run", "put-get").CombinedOutput()
-		if ended := (*exec.ExitError)(nil); !errors.As(err, &ended) || ended.ExitCode() != exit.Trouble {
-			t.Errorf("%v, want exit code %d", err, exit.Trouble)
-		}
-		for _, s := range []string{"m2 (" + full.Name() + ")", "No space left on device"} {
-			if !strings.Contains(unfolded(string(out)), s) {
-				t.Errorf("it does not say %q:\n%s", s, out)
-			}
-		}
-		if out, err := b.command("gc").CombinedOutput(); err != nil || !strings.Contains(string(out), "nothing left behind") {
-			t.Errorf("gc: %v\n%s", err, out)
-		}
+		startInBackground(t, b.command("run", "put-get")).expect(exit.Trouble, "m2 ("+full.Name()+")", "No space left on device")
+		b.expect(t, exit.Pass, "nothing left behind", "gc")
 	})
 }
 
@@ -369,8 +307,8 @@ func TestEngineGoesAwayElsewhere(t *testing.T) {
 			network, addr = "unix", "/var/run/docker.sock"
 		}
 		r := newRelay(t, network, addr)
-		t.Setenv("DOCKER_HOST", "tcp://"+r.listen.Addr().String())
-		b.breaks(t, broken, func() { r.leads() }, "the container engine at tcp://"+r.listen.Addr().String()+" went away")
+		t.Setenv("DOCKER_HOST", "tcp://"+r.addr())
+		b.breaks(t, broken, func() { r.leads() }, "the container engine at tcp://"+r.addr()+" went away")
 		if out, err := b.command("gc").CombinedOutput(); err == nil || !strings.Contains(string(out), "DOCKER_HOST") {
 			t.Errorf("gc without an engine: %v\n%s", err, out)
 		}
@@ -395,15 +333,7 @@ func TestClockWhenKilledElsewhere(t *testing.T) {
 			t.Skip(why)
 		}
 		h := hosts[0]
-		ahead := func() time.Duration {
-			t.Helper()
-			off, _, err := lab.ReadClockOffset(inTime(t), h)
-			if err != nil {
-				t.Fatal(err)
-			}
-			return off
-		}
-		was := ahead()
+		was := readClock(t, h)
 		drill := `apiVersion: etcdrill/v1
 kind: Drill
 name: stepped
@@ -413,44 +343,16 @@ steps:
   - {break: clock-step, member: m1, by: 2h, within: 3m}
   - {do: wait, for: 10m}
 `
-		if err := os.WriteFile(filepath.Join(b.dir, "stepped.yaml"), []byte(drill), 0o644); err != nil {
-			t.Fatal(err)
-		}
-		var said bytes.Buffer
-		cmd := b.command("run", "stepped.yaml", "-q")
-		cmd.Stderr, cmd.Stdout = &said, &said
-		if err := cmd.Start(); err != nil {
-			t.Fatal(err)
-		}
-		ended := make(chan error, 1)
-		go func() { ended <- cmd.Wait() }()
-		until := func(what string, least, most time.Duration) {
-			t.Helper()
-			err := lab.Until(inTime(t), what, func(context.Context) error {
-				select {
-				case err := <-ended:
-					t.Fatalf("it ended: %v\n%s", err, said.String())
-				default:
-				}
-				if off := ahead() - was; off < least || off > most {
-					return fmt.Errorf("it is off by %s", off)
-				}
-				return nil
-			})
-			if err != nil {
-				cmd.Process.Kill()
-				t.Fatalf("%v\n%s", err, said.String())
-			}
-		}
-		until("the clock to be stepped", time.Hour, 3*time.Hour)
+		run := startInBackground(t, b.command("run", testenv.TempFile(t, "stepped.yaml", drill), "-q"))
+		run.await("the clock to be stepped", func(string) bool { return (readClock(t, h) - was - 2*time.Hour).Abs() <= time.Hour })
 		out, err := b.command("doctor").CombinedOutput()
 		if err != nil || !strings.Contains(string(out), "warning") || !strings.Contains(string(out), h.Name()+" +") {
 			t.Errorf("doctor: %v\n%s", err, out)
 		}
-		cmd.Process.Kill()
-		<-ended
-		until("the clock to be right again", -5*time.Second, 5*time.Second)
+		run.kill()
+		isRight := func() bool { return (readClock(t, h) - was).Abs() <= 5*time.Second }
+		waitFor(t, "the clock to be right again", isRight)
 		b.swept(t)
-		until("the clock to be right still", -5*time.Second, 5*time.Second)
+		waitFor(t, "the clock to be right still", isRight)
 	})
 }

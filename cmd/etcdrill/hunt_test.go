@@ -1,16 +1,12 @@
 package main
 
 import (
-	"bytes"
 	"fmt"
 	"net/http"
 	"net/http/httptest"
-	"os"
-	"path/filepath"
-	"strings"
 	"testing"
 
-	"github.com/etcdrill/etcdrill/cmd/etcdrill/internal/root"
+	"github.com/etcdrill/etcdrill/fixtures/testenv"
 	"github.com/etcdrill/etcdrill/lab/exit"
 )
 
@@ -18,11 +14,8 @@ func TestHuntFlags(t *testing.T) {
 	t.Setenv("ETCDRILL_HOME", t.TempDir())
 	cluster := httptest.NewServer(http.HandlerFunc(func(_ http.ResponseWriter, r *http.Request) { t.Errorf("the cluster got %s %s", r.Method, r.URL) }))
 	defer cluster.Close()
-	config := filepath.Join(t.TempDir(), "config")
 	text := fmt.Sprintf("clusters: [{name: c, cluster: {server: %q}}]\ncontexts: [{name: prod, context: {cluster: c}}]\n", cluster.URL)
-	if err := os.WriteFile(config, []byte(text), 0o600); err != nil {
-		t.Fatal(err)
-	}
+	config := testenv.TempFile(t, "config", text)
 	for _, x := range []struct{ args, says string }{
 		{"--on nomad", "expected kubernetes"},
 		{"--on kubernetes --store dir --context prod", "expected s3://"},
@@ -33,16 +26,8 @@ func TestHuntFlags(t *testing.T) {
 		{"--worker -1", "non-negative number"},
 		{"--until noon", "expected a time"},
 	} {
-		args := append([]string{"hunt", "--out", t.TempDir(), "--kubeconfig", config}, strings.Fields(x.args)...)
-		var out, errs bytes.Buffer
-		if code := root.Run(args, &out, &errs); code != exit.Usage || !strings.Contains(strings.Join(strings.Fields(errs.String()), " "), x.says) {
-			t.Errorf("%s: exit %d, %s, want %q", x.args, code, &errs, x.says)
-		}
+		runExpecting(t, exit.Usage, "hunt --out "+t.TempDir()+" --kubeconfig "+config+" "+x.args, x.says)
 	}
-	var out, errs bytes.Buffer
-	t.Setenv("AWS_SECRET_ACCESS_KEY", "hush")
-	args := []string{"hunt", "--kubeconfig", config, "--on", "kubernetes", "--store", "s3://b", "--image", "x", "--context", "prod", "--dry-run"}
-	if code := root.Run(args, &out, &errs); code != exit.Pass || !strings.Contains(out.String(), "kind: Job") || strings.Contains(out.String(), "hush") {
-		t.Errorf("--dry-run: exit %d, %s%s", code, &out, &errs)
-	}
+	t.Setenv("AWS_SECRET_ACCESS_KEY", "hush") // runExpecting refuses that word
+	runExpecting(t, exit.Pass, "hunt --kubeconfig "+config+" --on kubernetes --store s3://b --image x --context prod --dry-run", "kind: Job")
 }

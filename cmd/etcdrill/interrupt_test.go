@@ -1,10 +1,7 @@
 package main
 
 import (
-	"bufio"
-	"errors"
 	"fmt"
-	"io"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -14,10 +11,9 @@ import (
 	"testing"
 	"time"
 
-	"github.com/creack/pty"
-
 	"github.com/etcdrill/etcdrill/cmd/etcdrill/internal/cli"
 	"github.com/etcdrill/etcdrill/drivers/local"
+	"github.com/etcdrill/etcdrill/fixtures/testenv"
 	"github.com/etcdrill/etcdrill/lab/exit"
 )
 
@@ -35,48 +31,27 @@ steps:
   - {break: crash, member: follower, as: crashed}
   - {do: wait, for: 10m}
 `
-		if err := os.WriteFile(filepath.Join(b.dir, "interrupted.yaml"), []byte(drill), 0o644); err != nil {
-			t.Fatal(err)
-		}
-		cmd := b.command("run", "interrupted.yaml")
-		stderr, err := cmd.StderrPipe()
-		if err != nil {
-			t.Fatal(err)
-		}
-		if err := cmd.Start(); err != nil {
-			t.Fatal(err)
-		}
-		var said strings.Builder
-		lines := bufio.NewScanner(io.TeeReader(stderr, &said))
-		sent := 0
+		run := startInBackground(t, b.command("run", testenv.TempFile(t, "interrupted.yaml", drill)))
+		run.await("the fault", prints("break  crash"))
 		resume := func() {}
-		for lines.Scan() {
-			next := []string{"break  crash", "interrupted: "}
-			if sent < times && strings.Contains(lines.Text(), next[sent]) {
-				if sent++; sent == 2 {
-					time.Sleep(2 * cli.Bounce) // otherwise it is the first one again
-				} else if times == 2 {
-					resume = pauseSupervisor(t, filepath.Join(b.dir, "home")) // so that it still cleans up then
-				}
-				if err := cmd.Process.Signal(os.Interrupt); err != nil {
-					t.Fatal(err)
-				}
-			}
+		if times == 2 {
+			resume = pauseSupervisor(t, b.home()) // so that it still cleans up at the second one
+			failOn(t, run.cmd.Process.Signal(os.Interrupt))
+			run.await("the first interrupt", prints("interrupted: "))
+			time.Sleep(2 * cli.Bounce) // otherwise it is the first one again
 		}
+		failOn(t, run.cmd.Process.Signal(os.Interrupt))
+		run.expect(exit.Interrupted, says)
 		resume()
-		var ended *exec.ExitError
-		if err := cmd.Wait(); !errors.As(err, &ended) || ended.ExitCode() != exit.Interrupted || sent != times || !strings.Contains(said.String(), says) {
-			t.Errorf("%d of %d interrupts: %v, want exit code %d and %q:\n%s", sent, times, err, exit.Interrupted, says, said.String())
-		}
 		if times == 1 {
 			report, err := os.ReadFile(filepath.Join(b.dir, "etcdrill-runs", "latest", "report.json"))
 			if err != nil || !strings.Contains(string(report), `"interrupted": true`) {
 				t.Errorf("report: %v\n%s", err, report)
 			}
-		} else if out, err := b.command("gc").CombinedOutput(); err != nil {
-			t.Errorf("gc: %v\n%s", err, out)
+		} else {
+			b.must(t, "gc")
 		}
-		if left := labelled(t, filepath.Join(b.dir, "home")); len(left) > 0 {
+		if left := labelled(t, b.home()); len(left) > 0 {
 			t.Errorf("after %d: left: %q", times, left)
 		}
 	}
@@ -102,53 +77,15 @@ func pauseSupervisor(t *testing.T, home string) (resume func()) {
 }
 
 // onTerminal runs a command on a terminal of its own, types Ctrl-C once ready says so, and wants
-// the exit code of an interrupt. It returns what the command has printed.
-func onTerminal(t *testing.T, cmd *exec.Cmd, ready func(printed string) bool) string {
+// the exit code of an interrupt and some texts. It returns what the command has printed.
+func onTerminal(t *testing.T, cmd *exec.Cmd, ready func(printed string) bool, says ...string) string {
 	t.Helper()
-	f, err := pty.Start(cmd)
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer f.Close()
-	var printed strings.Builder
-	texts := make(chan string)
-	go func() {
-		defer close(texts)
-		for part := make([]byte, 4096); ; {
-			n, err := f.Read(part)
-			if texts <- string(part[:n]); err != nil {
-				return // the command has ended
-			}
-		}
-	}()
-	typed, late := false, time.After(time.Minute)
-	for {
-		select {
-		case text, more := <-texts:
-			if printed.WriteString(text); more {
-				break
-			}
-			var ended *exec.ExitError
-			if err := cmd.Wait(); !errors.As(err, &ended) || ended.ExitCode() != exit.Interrupted {
-				t.Errorf("%q: %v, want exit code %d:\n%s", cmd.Args[1:], err, exit.Interrupted, printed.String())
-			}
-			return printed.String()
-		case <-late:
-			cmd.Process.Kill()
-			t.Fatalf("%q did not end in time, Ctrl-C typed: %t:\n%s", cmd.Args[1:], typed, printed.String())
-		case <-time.After(20 * time.Millisecond):
-		}
-		if !typed && ready(printed.String()) {
-			typed = true
-			if _, err := f.WriteString("\x03"); err != nil {
-				t.Fatal(err)
-			}
-		}
-	}
-}
-
-func prints(text string) func(string) bool {
-	return func(printed string) bool { return strings.Contains(printed, text) }
+	p := startOnTerminal(t, cmd)
+	p.await("the moment for Ctrl-C", ready)
+	_, err := p.keyboard.WriteString("\x03")
+	failOn(t, err)
+	p.expect(exit.Interrupted, says...)
+	return p.said()
 }
 
 // Ctrl-C ends commands that wait for an answer.
@@ -171,14 +108,8 @@ func TestInterruptOnLab(t *testing.T) {
 	}
 	t.Parallel()
 	b := here(t)
-	must := func(args ...string) {
-		t.Helper()
-		if out, err := b.command(args...).CombinedOutput(); err != nil {
-			t.Fatalf("%q: %v\n%s", args, err, out)
-		}
-	}
-	must("up", "x", "--members", "1", "--heartbeat", "10ms", "--election", "100ms")
-	defer must("down", "x")
+	b.must(t, "up", "x", "--members", "1", "--heartbeat", "10ms", "--election", "100ms")
+	defer b.must(t, "down", "x")
 	dir := filepath.Join(b.dir, "home", "local", "x")
 	began := func(step string) func(string) bool {
 		return func(string) bool {
@@ -198,12 +129,7 @@ func TestInterruptOnLab(t *testing.T) {
 		{"operations --discard", prints("[y/N]"), []string{"interrupted"}, "healing"},
 		{"snapshot save", prints("throwaway"), []string{"removing temporary files", "snapshot save was interrupted"}, "healing"},
 	} {
-		out := onTerminal(t, b.command(strings.Fields(c.args)...), c.ready)
-		for _, want := range c.want {
-			if !strings.Contains(out, want) {
-				t.Errorf("%s: want %q:\n%s", c.args, want, out)
-			}
-		}
+		out := onTerminal(t, b.command(strings.Fields(c.args)...), c.ready, c.want...)
 		if strings.Contains(out, c.not) {
 			t.Errorf("%s: %q is not true:\n%s", c.args, c.not, out)
 		}

@@ -163,9 +163,9 @@ func (b *raised) begin(n int) {
 		b.must("do", "put", "--key", "later", "--value", fmt.Sprint("written before the one killed after ", n))
 		_, b.now = b.look()
 	}
-	args, before := b.args(b), countRecords(b.home)
+	args, before := b.args(b), countRecords(b.home())
 	out, code := b.killed(n, args...)
-	b.over = countRecords(b.home)-before <= n && b.last().Over
+	b.over = countRecords(b.home())-before <= n && b.last().Over
 	if code != -1 && (code != exit.Pass || n == b.first) { // it may end before it is killed
 		b.t.Fatalf("%q was to die after %d records: exit %d\n%s", args, n, code, out)
 	}
@@ -339,7 +339,7 @@ func (b *raised) leaves() {
 		if left := inEngine(b.t, b.id); len(left) > 0 {
 			b.t.Errorf("left in the engine: %q", left)
 		}
-	} else if left := labelled(b.t, b.home); len(left) > 0 {
+	} else if left := labelled(b.t, b.home()); len(left) > 0 {
 		b.t.Errorf("processes left: %q", left)
 	}
 }

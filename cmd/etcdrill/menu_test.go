@@ -3,7 +3,6 @@ package main
 import (
 	"io"
 	"os"
-	"os/exec"
 	"strings"
 	"testing"
 	"time"
@@ -23,13 +22,8 @@ type terminal struct {
 
 // openTerminal starts etcdrill without arguments on a terminal, with a state directory of its own.
 func openTerminal(t *testing.T) *terminal {
-	binary := os.Getenv("ETCDRILL_BINARY")
-	if binary == "" {
-		t.Fatal("ETCDRILL_BINARY: expected the program that `make build` makes")
-	}
-	c := exec.Command(binary)
-	c.Dir = t.TempDir()
-	c.Env = append(os.Environ(), "ETCDRILL_HOME="+t.TempDir(), "ETCDRILL_DRIVER=", "ETCDRILL_LAB=", "NO_COLOR=1", "TERM=xterm-256color")
+	c := built(t, "", "").command()
+	c.Env = append(c.Env, "NO_COLOR=1", "TERM=xterm-256color")
 	f, err := pty.StartWithSize(c, &pty.Winsize{Rows: 24, Cols: 80})
 	if err != nil {
 		t.Fatal(err)

@@ -1,7 +1,6 @@
 package main
 
 import (
-	"context"
 	"maps"
 	"os"
 	"path/filepath"
@@ -115,6 +114,16 @@ var trials = []trial{
 // museum is the directory with the binaries of a release.
 func museum(release string) string { return filepath.Join(os.Getenv("ETCDRILL_MUSEUM"), "v"+release) }
 
+// listReleases returns those of ETCDRILL_RELEASES, or skips the test.
+func listReleases(t *testing.T) []string {
+	t.Helper()
+	releases := strings.Fields(os.Getenv("ETCDRILL_RELEASES"))
+	if len(releases) == 0 {
+		t.Skip("make test-museum runs it")
+	}
+	return releases
+}
+
 // attempt is a lab on which operations are tried.
 type attempt struct {
 	*raised
@@ -130,10 +139,7 @@ type attempt struct {
 //
 //test:needs old-etcds
 func TestOperationsOnReleases(t *testing.T) {
-	releases := strings.Fields(os.Getenv("ETCDRILL_RELEASES"))
-	if len(releases) == 0 {
-		t.Skip("make test-museum runs it")
-	}
+	releases := listReleases(t)
 	known, found := readOutcomes(t), outcomes{}
 	var mu sync.Mutex
 	t.Cleanup(func() {
@@ -221,16 +227,7 @@ func newAttempt(t *testing.T, release, login string) *attempt {
 func (b *raised) askForPasswords() {
 	b.t.Helper()
 	const password = "correct horse"
-	ctx, cancel := context.WithTimeout(b.t.Context(), time.Minute)
-	defer cancel()
-	cli, err := etcd.Client(b.cluster)
-	if err != nil {
-		b.t.Fatal(err)
-	}
-	defer cli.Close()
-	if err := labtest.EnableAuth(ctx, cli, password); err != nil {
-		b.t.Fatal(err)
-	}
+	failOn(b.t, labtest.EnableAuth(inTime(b.t), labtest.Connect(b.t, b.cluster), password))
 	if err := etcd.SaveLogin(b.cluster.Dir, etcd.Login{User: "root", Password: password}); err != nil {
 		b.t.Fatal(err)
 	}

@@ -2,7 +2,6 @@ package main
 
 import (
 	"context"
-	"encoding/json"
 	"fmt"
 	"os"
 	"slices"
@@ -11,7 +10,6 @@ import (
 	"time"
 
 	"github.com/etcdrill/etcdrill/fixtures/testenv"
-	"github.com/etcdrill/etcdrill/lab/exit"
 	"github.com/etcdrill/etcdrill/lab/recovery/incident"
 )
 
@@ -27,7 +25,7 @@ func admit(t *testing.T, release string, members int, flags ...string) patient {
 	if release != "" {
 		flags = append(flags, "--etcd", museum(release))
 	}
-	b := patient{raise(t, here(t), "patient", killable{members: members, up: append(flags, "--snapshot-count", "30"), prepare: func(*raised) {}})}
+	b := patient{raise(t, here(t), "patient", killable{members: members, up: append(flags, "--snapshot-count", "30")})}
 	b.settle()
 	for _, m := range b.here {
 		b.on(m, "cp -R data/member old")
@@ -45,11 +43,7 @@ func (b patient) settle() {
 
 func (b patient) on(member, script string) string {
 	b.t.Helper()
-	out, code := b.command("exec", member, "--", "sh", "-ec", script)
-	if code != exit.Pass {
-		b.t.Fatalf("%s on %s: exit %d\n%s", script, member, code, out)
-	}
-	return out
+	return b.must("exec", member, "--", "sh", "-ec", script)
 }
 
 // harm stops members, runs a script on their hosts, and starts them.
@@ -65,11 +59,8 @@ func (b patient) harm(members, script string) {
 // awaitAdvice waits until `status` says something.
 func (b patient) awaitAdvice(says string) (advice []incident.Advice) {
 	b.t.Helper()
-	testenv.Until(b.t, time.Minute, "status to say "+says, func(context.Context) error {
-		out, _ := b.backend.command("status", b.id, "-o", "json").Output()
-		var status struct{ Advice []incident.Advice }
-		err := json.Unmarshal(out, &status)
-		if advice = status.Advice; err == nil && !slices.ContainsFunc(advice,
+	testenv.Until(b.t, time.Minute, "status to say "+says, func(context.Context) (err error) {
+		if advice, err = b.readAdvice(); err == nil && !slices.ContainsFunc(advice,
 			func(a incident.Advice) bool { return strings.Contains(a.What, says) }) {
 			err = fmt.Errorf("it says %+v", advice)
 		}
@@ -85,10 +76,7 @@ func (b patient) follow(a incident.Advice) (said string) {
 		b.t.Fatalf("nothing to do in %+v", a)
 	}
 	for command := range strings.SplitSeq(a.Command, " && ") {
-		out, code := b.command(strings.Fields(command)[1:]...)
-		if said += out; code != exit.Pass {
-			b.t.Fatalf("%s: exit %d\n%s", command, code, out)
-		}
+		said += b.must(strings.Fields(command)[1:]...)
 	}
 	return said
 }
@@ -105,10 +93,7 @@ func (b patient) isWell() {
 // eachRelease runs cases on all releases of ETCDRILL_RELEASES. With ETCDRILL_DRILLS=cover only each second case runs,
 // on one of them.
 func eachRelease[C any](t *testing.T, cases []C, name func(C) string, try func(t *testing.T, c C, release string)) {
-	releases := strings.Fields(os.Getenv("ETCDRILL_RELEASES"))
-	if len(releases) == 0 {
-		t.Skip("make test-museum runs it")
-	}
+	releases := listReleases(t)
 	for i, c := range cases {
 		for j, release := range releases {
 			if os.Getenv("ETCDRILL_DRILLS") != "cover" || i%2 == 0 && j == i/2%len(releases) {

@@ -2,9 +2,11 @@ package main
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"crypto/sha256"
 	"encoding/hex"
+	"encoding/json"
 	"errors"
 	"fmt"
 	"os"
@@ -17,11 +19,12 @@ import (
 	clientv3 "go.etcd.io/etcd/client/v3"
 
 	"github.com/etcdrill/etcdrill/drivers"
+	"github.com/etcdrill/etcdrill/fixtures/testenv"
 	"github.com/etcdrill/etcdrill/lab"
 	"github.com/etcdrill/etcdrill/lab/engine"
 	"github.com/etcdrill/etcdrill/lab/etcd"
-	"github.com/etcdrill/etcdrill/lab/exit"
 	"github.com/etcdrill/etcdrill/lab/kube"
+	"github.com/etcdrill/etcdrill/lab/recovery/incident"
 )
 
 // raised is a lab that stays, for tests that call commands on it.
@@ -29,8 +32,6 @@ type raised struct {
 	killable
 	*backend
 	t       *testing.T
-	home    string
-	id      string // of the lab
 	cluster *lab.Cluster
 	parts   *engine.Parts
 
@@ -45,22 +46,31 @@ type raised struct {
 	over        bool           // there are no more records to survive
 }
 
+// prepareLab names a lab that is yet to be brought up, and removes it after the test.
+func prepareLab(t *testing.T, on *backend, id string) *raised {
+	on.id = id
+	b := &raised{backend: on, t: t, parts: engine.NewParts(), starts: map[string]int{}}
+	t.Cleanup(func() { b.command("down", id) })
+	return b
+}
+
+func (b *raised) open() {
+	b.t.Helper()
+	drv, err := drivers.New(b.driver, drivers.Options{Binary: b.binary, Root: b.home()})
+	failOn(b.t, err)
+	b.cluster, err = drv.Open(b.t.Context(), b.id)
+	failOn(b.t, err)
+}
+
 // raise brings up a lab with some data, without five seconds between changes.
 func raise(t *testing.T, on *backend, id string, op killable) *raised {
 	t.Helper()
-	b := &raised{killable: op, backend: on, id: id, t: t, parts: engine.NewParts(), starts: map[string]int{}}
-	b.home = filepath.Join(b.dir, "home")
-	t.Cleanup(func() { b.command("down", id) })
+	b := prepareLab(t, on, id)
+	b.killable = op
 	b.must(append([]string{"up", id, "--members", fmt.Sprint(op.members), "--spares", fmt.Sprint(op.spares), "--control-planes", fmt.Sprint(op.servers),
 		"--heartbeat", "50ms", "--election", "500ms", "--flags", "strict-reconfig-check=false"}, op.up...)...)
 	b.must("do", "seed", "--count", "300", "--size", "1KiB")
-	drv, err := drivers.New(b.driver, drivers.Options{Binary: b.binary, Root: b.home})
-	if err != nil {
-		t.Fatal(err)
-	}
-	if b.cluster, err = drv.Open(t.Context(), id); err != nil {
-		t.Fatal(err)
-	}
+	b.open()
 	for _, m := range b.cluster.Nodes[:op.members] {
 		b.here = append(b.here, m.Name)
 	}
@@ -85,13 +95,12 @@ func (b *raised) command(args ...string) (said string, code int) {
 // operation. Its exit code is -1.
 func (b *raised) killed(n int, args ...string) (said string, code int) {
 	b.t.Helper()
-	return b.run(func(cmd *exec.Cmd) error { return killAfter(cmd, b.home, n) }, args...)
+	return b.run(func(cmd *exec.Cmd) error { return killAfter(cmd, b.home(), n) }, args...)
 }
 
 func (b *raised) run(how func(*exec.Cmd) error, args ...string) (said string, code int) {
 	b.t.Helper()
 	cmd := b.backend.command(args...)
-	cmd.Env = append(cmd.Env, "ETCDRILL_LAB="+b.id)
 	var out bytes.Buffer
 	cmd.Stdout, cmd.Stderr = &out, &out
 	err := how(cmd)
@@ -103,11 +112,19 @@ func (b *raised) run(how func(*exec.Cmd) error, args ...string) (said string, co
 }
 
 // must is command for what has to succeed.
-func (b *raised) must(args ...string) {
+func (b *raised) must(args ...string) string {
 	b.t.Helper()
-	if out, code := b.command(args...); code != exit.Pass {
-		b.t.Fatalf("%q: exit %d\n%s", args, code, out)
+	return b.backend.must(b.t, args...)
+}
+
+// readAdvice returns what `status` advises.
+func (b *raised) readAdvice() ([]incident.Advice, error) {
+	out, err := b.backend.command("status", b.id, "-o", "json").Output()
+	var status struct{ Advice []incident.Advice }
+	if err := cmp.Or(err, json.Unmarshal(out, &status)); err != nil {
+		return nil, fmt.Errorf("status: %w: %s", err, out)
 	}
+	return status.Advice, nil
 }
 
 // hasPower tells whether the hosts can be switched off.
@@ -125,12 +142,10 @@ func (b *raised) powerOn(m *lab.Node) {
 	if err := m.Power.PowerOn(ctx); err != nil {
 		b.t.Fatal(err)
 	}
-	if err := lab.Until(ctx, m.Name+"'s host to say what runs on it", func(ctx context.Context) error {
+	testenv.Until(b.t, timeLimit(), m.Name+"'s host to say what runs on it", func(ctx context.Context) error {
 		_, err := m.Etcd.State(ctx)
 		return err
-	}); err != nil {
-		b.t.Fatal(err)
-	}
+	})
 	if err := kube.ResumeGateway(ctx, m); err != nil {
 		b.t.Fatal(err)
 	}
@@ -165,8 +180,7 @@ func (b *raised) runs(m *lab.Node) bool {
 // its id, and what it holds.
 func (b *raised) look() (id, keys string) {
 	b.t.Helper()
-	ctx, cancel := context.WithTimeout(b.t.Context(), time.Minute)
-	defer cancel()
+	ctx := testenv.Within(b.t, time.Minute)
 	var nodes []*lab.Node
 	for _, name := range b.here {
 		m, err := b.cluster.Node(name)
@@ -179,19 +193,15 @@ func (b *raised) look() (id, keys string) {
 		b.t.Fatal(err)
 	}
 	var l etcd.Membership
-	if err := lab.Until(ctx, "the member list", func(ctx context.Context) (err error) {
+	testenv.Until(b.t, time.Minute, "the member list", func(ctx context.Context) (err error) {
 		l, err = etcd.Members(ctx, b.cluster, false, nodes...)
 		return err
-	}); err != nil {
-		b.t.Fatal(err)
-	}
+	})
 	var hashes []etcd.Hash
-	if err := lab.Until(ctx, "the hashes", func(ctx context.Context) (err error) {
+	testenv.Until(b.t, time.Minute, "the hashes", func(ctx context.Context) (err error) {
 		hashes, err = etcd.Hashes(ctx, b.cluster, nodes...)
 		return err
-	}); err != nil {
-		b.t.Fatal(err)
-	}
+	})
 	if !etcd.Equal(hashes) {
 		b.t.Fatal(etcd.Describe(hashes))
 	}
@@ -230,7 +240,7 @@ func (b *raised) find(name string) []string {
 			out = append(out, m.Name+":"+strings.TrimSpace(file))
 		}
 	}
-	filepath.WalkDir(b.home, func(path string, d os.DirEntry, err error) error {
+	filepath.WalkDir(b.home(), func(path string, d os.DirEntry, err error) error {
 		if err == nil {
 			if ok, _ := filepath.Match(name, d.Name()); ok {
 				out = append(out, path)

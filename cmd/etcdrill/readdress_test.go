@@ -11,6 +11,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/etcdrill/etcdrill/fixtures/testenv"
 	"github.com/etcdrill/etcdrill/lab"
 	"github.com/etcdrill/etcdrill/lab/address"
 )
@@ -44,25 +45,18 @@ for i in $(seq %d); do printf -- '---\napiVersion: v1\nkind: ConfigMap\nmetadata
 	found := naming(0)
 	t.Cleanup(func() { _ = b.command("down", "prod", "--abandon").Run() })
 	b.expect(t, 0, "etcdrill readdress", "up", "prod", "--adopt", "prod", "--confirm", "prod", "--adopt-hosts", strings.Join(names, ","))
-	home := filepath.Join(b.dir, "home")
 	if out, err := b.command("recover-quorum", "--lab", "prod").CombinedOutput(); err == nil || !strings.Contains(string(out), "new addresses") {
 		t.Errorf("recover-quorum: %v\n%s", err, out)
 	}
 
-	killed := func(records int) {
-		t.Helper()
-		if err := killAfter(b.command("readdress", "--lab", "prod"), home, records); !wasKilled(err) {
-			t.Fatalf("it has ended before it had %d records: %v", records, err)
-		}
-	}
 	if n > 1 { // CI has a rollback in the drill renumber-all
-		killed(10) // the first host moves
+		b.expectKilled(t, 10, "readdress", "--lab", "prod") // the first host moves
 		b.expect(t, 0, "", "rollback", "--lab", "prod")
 		if now := naming(0); now != found {
 			t.Errorf("after the rollback these files name old addresses:\n%s\nbefore it was\n%s", now, found)
 		}
 	}
-	killed(10)
+	b.expectKilled(t, 10, "readdress", "--lab", "prod")
 	b.expect(t, 0, "", "resume", "--lab", "prod")
 	b.expect(t, 0, "prod", "down", "prod")
 
@@ -192,21 +186,16 @@ func TestZooContainers(t *testing.T) {
 	runFixture(t, "node/machines", "move", dir)
 	_, hosts := b.hosts(t)
 	for _, h := range hosts {
-		err := lab.Until(inTime(t), "the boot", func(ctx context.Context) error {
+		testenv.Until(t, timeLimit(), "the boot", func(ctx context.Context) error {
 			_, err := h.Run(ctx, lab.Cmd{Dir: "/", Argv: []string{"docker", "ps"}})
 			return err
 		})
-		if err != nil {
-			t.Fatal(err)
-		}
 	}
 	const settings = "docker inspect etcd; cat /srv/.env 2>/dev/null || :"
 	b.expect(t, 1, "etcdrill recover", "doctor", "--cluster", "prod")
 	b.expect(t, 0, "etcdrill readdress", "up", "prod", "--adopt", "prod", "--confirm", "prod")
 	b.expect(t, 2, "containers", "recover-quorum")
-	if err := killAfter(b.command("readdress"), filepath.Join(b.dir, "home"), 14); !wasKilled(err) {
-		t.Fatalf("it has ended before the last host moved: %v", err)
-	}
+	b.expectKilled(t, 14, "readdress") // before the last host has moved
 	b.expect(t, 0, "undo step 6", "rollback")
 	if got := runScript(t, hosts[0], settings); strings.Contains(got, hosts[0].Addr()) {
 		t.Errorf("after the rollback: %s", got)

@@ -2,52 +2,33 @@ package main
 
 import (
 	"fmt"
-	"os"
-	"os/exec"
-	"path/filepath"
 	"regexp"
 	"slices"
 	"strings"
 	"testing"
-	"time"
 
 	"github.com/google/shlex"
 
 	"github.com/etcdrill/etcdrill/drivers/local"
-	"github.com/etcdrill/etcdrill/lab/etcd"
+	"github.com/etcdrill/etcdrill/drivers/local/labtest"
 	"github.com/etcdrill/etcdrill/lab/exit"
 )
 
 // operator uses etcdrill as people do on their own cluster: with --inventory or --lab, and without variables.
 type operator struct {
+	*backend
 	t      *testing.T
-	dir    string
 	target []string
 }
 
 func newOperator(t *testing.T, target ...string) *operator {
-	return &operator{t: t, dir: t.TempDir(), target: target}
-}
-
-func (o *operator) home() string { return filepath.Join(o.dir, "home") }
-
-func (o *operator) command(args ...string) *exec.Cmd {
-	cmd := exec.Command(os.Getenv("ETCDRILL_BINARY"), args...)
-	cmd.Dir, cmd.Env = o.dir, append(os.Environ(), "ETCDRILL_HOME="+o.home(), "ETCDRILL_DRIVER=", "ETCDRILL_INVENTORY=", "ETCDRILL_LAB=")
-	return cmd
+	return &operator{backend: built(t, "", ""), t: t, target: target}
 }
 
 // raw runs a command as it is, and wants an exit code and a text. Line breaks in the output don't count.
 func (o *operator) raw(code int, says string, args ...string) string {
 	o.t.Helper()
-	cmd := o.command(args...)
-	start := time.Now()
-	out, _ := cmd.CombinedOutput()
-	o.t.Logf("%q took %s", args, time.Since(start).Round(time.Second))
-	if cmd.ProcessState.ExitCode() != code || !strings.Contains(strings.Join(strings.Fields(string(out)), " "), says) {
-		o.t.Fatalf("%q: exit code %d, want %d and %q:\n%s", args, cmd.ProcessState.ExitCode(), code, says, out)
-	}
-	return string(out)
+	return o.expect(o.t, code, says, args...)
 }
 
 // run is raw for a command on the cluster.
@@ -82,9 +63,7 @@ func (o *operator) change(planSays string, args ...string) string {
 func (o *operator) recoverKilled(planSays string, records int, args ...string) string {
 	o.t.Helper()
 	confirmed := o.plan(planSays, append([]string{"recover"}, args...)...)[0]
-	if err := killAfter(o.command(confirmed...), o.home(), records); !wasKilled(err) {
-		o.t.Fatalf("recover ended before it had written %d records: %v", records, err)
-	}
+	o.expectKilled(o.t, records, confirmed...)
 	return o.raw(0, "Recovered", confirmed...)
 }
 
@@ -109,12 +88,10 @@ func (o *operator) fill(from, to int) {
 	if err != nil {
 		o.t.Fatal(err)
 	}
-	cli, err := etcd.Client(c)
-	for i := from; i <= to && err == nil; i++ {
-		_, err = cli.Put(o.t.Context(), fmt.Sprint("shop/", i), fmt.Sprintf("item-%d-%0200d", i, 0))
-	}
-	if err != nil || cli.Close() != nil {
-		o.t.Fatal(err)
+	cli := labtest.Connect(o.t, c)
+	for i := from; i <= to; i++ {
+		_, err := cli.Put(o.t.Context(), fmt.Sprint("shop/", i), fmt.Sprintf("item-%d-%0200d", i, 0))
+		failOn(o.t, err)
 	}
 	o.run(0, "", "check", "members", "--equal", "hash", "--within", "30s")
 }

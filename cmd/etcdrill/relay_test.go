@@ -15,7 +15,7 @@ type relay struct {
 	listen net.Listener
 
 	mu    sync.Mutex
-	to    []string // network and address; empty: nothing answers
+	to    []string // network, and addresses that take turns; empty: nothing answers
 	conns []net.Conn
 	delay time.Duration // in each direction
 }
@@ -33,12 +33,11 @@ func newRelay(t *testing.T, to ...string) *relay {
 			go r.carry(c)
 		}
 	}()
-	t.Cleanup(func() {
-		_ = l.Close()
-		r.leads()
-	})
+	t.Cleanup(func() { r.leads() })
 	return r
 }
+
+func (r *relay) addr() string { return r.listen.Addr().String() }
 
 // leads makes the relay lead somewhere else from now on, or nowhere. It breaks
 // the open connections.
@@ -56,12 +55,13 @@ func (r *relay) carry(from net.Conn) {
 	defer from.Close()
 	r.mu.Lock()
 	to, delay := r.to, r.delay
+	turn := len(r.conns)
 	r.conns = append(r.conns, from)
 	r.mu.Unlock()
 	if len(to) == 0 {
 		return
 	}
-	far, err := net.Dial(to[0], to[1])
+	far, err := net.Dial(to[0], to[1+turn%(len(to)-1)])
 	if err != nil {
 		return
 	}

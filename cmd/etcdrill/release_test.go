@@ -7,7 +7,6 @@ import (
 	"flag"
 	"fmt"
 	"io"
-	"io/fs"
 	"maps"
 	"os"
 	"path/filepath"
@@ -279,21 +278,10 @@ func TestVariablesOfReleases(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	var code []byte
-	err = filepath.WalkDir(filepath.Join("..", ".."), func(file string, d fs.DirEntry, err error) error {
-		if err != nil || d.IsDir() || filepath.Ext(file) != ".go" || strings.HasSuffix(file, "_test.go") {
-			return err
-		}
-		text, err := os.ReadFile(file)
-		code = append(code, text...)
-		return err
-	})
-	if err != nil {
-		t.Fatal(err)
-	}
+	code := strings.Join(slices.Collect(maps.Values(readSources(t))), "")
 	for _, name := range []string{"ETCDRILL_DRIVER", "ETCDRILL_INVENTORY", "ETCDRILL_LAB", "ETCDRILL_OUT", "ETCDRILL_HOME", "ETCDRILL_BINARY", "ETCDRILL_ETCD_MIRROR",
 		"ETCDRILL_KUBE_INDEX", "ETCDRILL_KUBE_MIRROR", "ETCDRILL_KIND_CONFIG", "ETCDRILL_LINKS", "KUBEBUILDER_ASSETS", "NO_COLOR", "CLICOLOR_FORCE"} {
-		if !bytes.Contains(page, []byte("`"+name+"`")) || !bytes.Contains(code, []byte(`"`+name+`"`)) {
+		if !bytes.Contains(page, []byte("`"+name+"`")) || !strings.Contains(code, `"`+name+`"`) {
 			t.Errorf("%s: expected in environment.md and in the code", name)
 		}
 	}

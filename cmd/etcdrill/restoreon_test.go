@@ -1,7 +1,6 @@
 package main
 
 import (
-	"bytes"
 	"os"
 	"path/filepath"
 	"strings"
@@ -27,12 +26,7 @@ func (b *backend) saveSealed(t *testing.T, hosts []string, adopt ...string) []st
 // killRestore kills a restore when its journal has so many records, ends it by a command, and removes its lab.
 func (b *backend) killRestore(t *testing.T, restore []string, records int, then string) {
 	t.Helper()
-	var said bytes.Buffer
-	cmd := b.command(append(restore, "--yes")...)
-	cmd.Stderr = &said
-	if err := killAfter(cmd, filepath.Join(b.dir, "home"), records); !wasKilled(err) {
-		t.Fatalf("it has ended before it had %d records: %v\n%s", records, err, said.String())
-	}
+	b.expectKilled(t, records, append(restore, "--yes")...)
 	b.expect(t, 0, "pass", then, "--lab", "restore", "--lose-writes")
 	b.expect(t, 0, "restore", "down", "restore")
 }

@@ -5,11 +5,12 @@ import (
 	"encoding/pem"
 	"io/fs"
 	"os"
-	"os/exec"
 	"path/filepath"
 	"strings"
 	"testing"
 
+	"github.com/etcdrill/etcdrill/fixtures/testenv"
+	"github.com/etcdrill/etcdrill/lab/exit"
 	"github.com/etcdrill/etcdrill/lab/pki"
 )
 
@@ -21,25 +22,11 @@ func TestRecordsHoldNoSecrets(t *testing.T) {
 	if testing.Short() {
 		t.Skip("starts etcd")
 	}
-	exe, err := os.Executable()
-	if err != nil {
-		t.Fatal(err)
+	b := here(t)
+	if program := os.Getenv("ETCDRILL_BINARY"); program != "" {
+		b.binary = program // without the race detector, which makes etcd's password hashing very slow
 	}
-	if built := os.Getenv("ETCDRILL_BINARY"); built != "" {
-		exe = built // without the race detector, which makes etcd's password hashing very slow
-	}
-	dir := t.TempDir()
-	home, out := filepath.Join(dir, "home"), filepath.Join(dir, "runs")
-	if err := os.Symlink(exe, filepath.Join(dir, "etcdrill")); err != nil {
-		t.Fatal(err)
-	}
-	command := func(args ...string) (string, error) {
-		cmd := exec.Command(filepath.Join(dir, "etcdrill"), args...)
-		cmd.Dir = dir
-		cmd.Env = append(os.Environ(), "ETCDRILL_HOME="+home)
-		said, err := cmd.CombinedOutput()
-		return string(said), err
-	}
+	out := filepath.Join(b.dir, "runs")
 	drill := `apiVersion: etcdrill/v1
 kind: Drill
 name: secrets
@@ -62,22 +49,12 @@ steps:
   - {check: secrets, passwords: [first, second]}
   - {check: certificate, member: m3}
 `
-	if err := os.WriteFile(filepath.Join(dir, "secrets.yaml"), []byte(drill), 0o644); err != nil {
-		t.Fatal(err)
-	}
-	said, err := command("run", "secrets.yaml", "--keep", "always", "--out", out)
-	t.Cleanup(func() {
-		if said, err := command("down", "--all"); err != nil {
-			t.Errorf("down: %v\n%s", err, said)
-		}
-	})
+	t.Cleanup(func() { b.must(t, "down", "--all") })
 	// The last step finds what the fault has spoiled, and says so.
-	if err == nil || !strings.Contains(said, "unknown authority") {
-		t.Fatalf("%v: expected the run to end with the finding of its last step\n%s", err, said)
-	}
+	said := b.expect(t, exit.Fail, "unknown authority", "run", testenv.TempFile(t, "secrets.yaml", drill), "--keep", "always", "--out", out)
 
 	secrets := map[string]string{"the beginning of a private key": "PRIVATE KEY"}
-	labs, err := filepath.Glob(filepath.Join(home, "local", "*"))
+	labs, err := filepath.Glob(filepath.Join(b.home(), "local", "*"))
 	if err != nil || len(labs) != 1 {
 		t.Fatalf("labs %q, %v", labs, err)
 	}
@@ -131,11 +108,11 @@ steps:
 	walk(t, out, func(file string, _ fs.FileMode, data []byte) { look(file, data) })
 	look("what it printed", []byte(said))
 	for _, format := range []string{"text", "json"} {
-		again, err := command("report", "-o", format)
-		if err != nil && again == "" {
+		again, err := b.command("report", "-o", format).CombinedOutput()
+		if err != nil && len(again) == 0 {
 			t.Errorf("report: %v", err)
 		}
-		look("report "+format, []byte(again))
+		look("report "+format, again)
 	}
 	if files < 10 {
 		t.Errorf("looked at %d files only", files)

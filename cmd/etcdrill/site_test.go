@@ -43,7 +43,7 @@ func newSite(t *testing.T, machines int, often bool) *site {
 func reserveMachines(t *testing.T) (b *backend, dir string) {
 	dir = filepath.Join(t.TempDir(), "machines")
 	t.Cleanup(func() { failOn(t, stock.Down(dir)) })
-	return &backend{driver: "ssh", dir: t.TempDir(), binary: os.Getenv("ETCDRILL_BINARY"), inventory: filepath.Join(dir, "hosts.yaml")}, dir
+	return built(t, "ssh", filepath.Join(dir, "hosts.yaml")), dir
 }
 
 // on runs a script with the functions of fixtures/stock on machines, which count from 1.

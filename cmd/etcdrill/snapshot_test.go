@@ -1,7 +1,6 @@
 package main
 
 import (
-	"bytes"
 	"os"
 	"path/filepath"
 	"strings"
@@ -17,17 +16,9 @@ func TestSnapshotSaveKilled(t *testing.T) {
 	}
 	t.Parallel()
 	b := here(t)
-	run := func(args ...string) string {
-		t.Helper()
-		out, err := b.command(args...).CombinedOutput()
-		if err != nil {
-			t.Fatalf("%q: %v\n%s", args, err, out)
-		}
-		return string(out)
-	}
-	run("up", "save", "--members", "1")
-	defer run("down", "save")
-	run("do", "seed", "--count", "20000")
+	b.must(t, "up", "save", "--members", "1")
+	defer b.must(t, "down", "save")
+	b.must(t, "do", "seed", "--count", "20000")
 	store := filepath.Join(b.dir, "store")
 	in := func() (scratch, named []string) {
 		scratch, _ = filepath.Glob(filepath.Join(store, ".*"))
@@ -35,12 +26,7 @@ func TestSnapshotSaveKilled(t *testing.T) {
 		return scratch, named
 	}
 	for _, size := range []int64{0, 1, 1 << 20, 5 << 20, 15 << 20} {
-		cmd := b.command("snapshot", "save", "--store", store)
-		var said bytes.Buffer
-		cmd.Stdout, cmd.Stderr = &said, &said
-		if err := cmd.Start(); err != nil {
-			t.Fatal(err)
-		}
+		save := startInBackground(t, b.command("snapshot", "save", "--store", store))
 		for deadline := time.Now().Add(30 * time.Second); ; time.Sleep(time.Millisecond) {
 			var there int64 = -1
 			scratch, _ := in()
@@ -53,19 +39,18 @@ func TestSnapshotSaveKilled(t *testing.T) {
 				break
 			}
 			if time.Now().After(deadline) {
-				t.Fatalf("no %d bytes in time: %s", size, said.String())
+				t.Fatalf("no %d bytes in time: %s", size, save.said())
 			}
 		}
-		cmd.Process.Kill()
-		cmd.Wait()
-		if scratch, named := in(); len(scratch) == 0 || len(named) > 0 || strings.Contains(said.String(), "verified") {
-			t.Fatalf("killed with %d bytes there: %q, %q: %s", size, scratch, named, said.String())
+		save.kill()
+		if scratch, named := in(); len(scratch) == 0 || len(named) > 0 || strings.Contains(save.said(), "verified") {
+			t.Fatalf("killed with %d bytes there: %q, %q: %s", size, scratch, named, save.said())
 		}
-		if out := run("snapshot", "list", "--store", store); !strings.Contains(out, "no snapshots") {
+		if out := b.must(t, "snapshot", "list", "--store", store); !strings.Contains(out, "no snapshots") {
 			t.Fatalf("killed with %d bytes there, and there is a snapshot: %s", size, out)
 		}
 	}
-	run("snapshot", "save", "--store", store)
+	b.must(t, "snapshot", "save", "--store", store)
 	if scratch, named := in(); len(scratch) > 0 || len(named) != 2 {
 		t.Fatalf("after one that was not killed: %q, %q", scratch, named)
 	}

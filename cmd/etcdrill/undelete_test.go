@@ -6,7 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"os"
-	"path/filepath"
 	"regexp"
 	"slices"
 	"strings"
@@ -16,7 +15,7 @@ import (
 	clientv3 "go.etcd.io/etcd/client/v3"
 
 	"github.com/etcdrill/etcdrill/cmd/etcdrill/internal/root"
-	"github.com/etcdrill/etcdrill/lab"
+	"github.com/etcdrill/etcdrill/fixtures/testenv"
 	"github.com/etcdrill/etcdrill/lab/exit"
 	"github.com/etcdrill/etcdrill/lab/kube"
 )
@@ -28,7 +27,7 @@ func TestUndeleteThroughEndpoints(t *testing.T) {
 	}
 	isolateEtcdctl(t)
 	c := startHidden(t)
-	c.open.Store(true)
+	c.open()
 	for name, value := range map[string]string{"CACERT": c.cert, "CERT": c.cert, "KEY": c.key, "USER": "root", "PASSWORD": endpointPassword} {
 		t.Setenv("ETCDCTL_"+name, value)
 	}
@@ -77,16 +76,13 @@ func TestUndeleteThroughEndpoints(t *testing.T) {
 //
 //test:needs old-etcds
 func TestUndeleteOnReleases(t *testing.T) {
-	releases := strings.Fields(os.Getenv("ETCDRILL_RELEASES"))
-	if len(releases) == 0 {
-		t.Skip("make test-museum runs it")
-	}
+	releases := listReleases(t)
 	t.Parallel()
 	for _, release := range releases {
 		t.Run(release, func(t *testing.T) {
 			b := here(t)
-			t.Cleanup(func() { removeLabs(t, filepath.Join(b.dir, "home")) })
-			b.expect(t, 0, "", "up", "--members", "1", "--etcd", filepath.Join(os.Getenv("ETCDRILL_MUSEUM"), "v"+release))
+			t.Cleanup(func() { removeLabs(t, b.home()) })
+			b.expect(t, 0, "", "up", "--members", "1", "--etcd", museum(release))
 			for _, line := range []string{"do put shop/a old", "do put shop/b old", "snapshot save --no-boot", "do put shop/a new", "do delete shop/ --prefix",
 				"undelete --prefix shop/ --yes", "check value shop/a --is new", "do put shop/b newer", "do delete shop/ --prefix", "do put other x", "do compact --physical",
 				"undelete --prefix shop/ --yes", "check value shop/b --is newer"} {
@@ -149,21 +145,17 @@ func TestUndeleteOnKubeadm(t *testing.T) {
 	}
 	await := func(script, want string) {
 		t.Helper()
-		ctx, cancel := context.WithTimeout(t.Context(), 5*time.Minute)
-		defer cancel()
-		failOn(t, lab.Until(ctx, script, func(context.Context) error {
+		testenv.Until(t, 5*time.Minute, script, func(context.Context) error {
 			if got, err := try(script); err != nil || got != want {
 				return errors.Join(err, fmt.Errorf("got %q, want %q", got, want))
 			}
 			return nil
-		}))
+		})
 	}
 	change := func(args ...string) {
 		t.Helper()
-		start := time.Now()
-		out, err := b.command(append(args, "--yes")...).CombinedOutput()
-		t.Logf("%q took %.1fs:\n%s", args, time.Since(start).Seconds(), out)
-		failOn(t, err)
+		out := b.must(t, append(args, "--yes")...)
+		t.Logf("it has printed:\n%s", out)
 	}
 	const (
 		objects = `kubectl -n shop get ns/shop crd/widgets.example.com pv/disk -o custom-columns=:.kind,:.metadata.name,:.metadata.uid,:.status.phase --no-headers

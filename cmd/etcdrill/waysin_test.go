@@ -93,7 +93,7 @@ func TestEveryCommandOnLabs(t *testing.T) {
 				leaveToAll(t, "the plain lab")
 			}
 			w := wayIn{backend: here(t)}
-			t.Cleanup(func() { removeLabs(t, filepath.Join(w.dir, "home")) })
+			t.Cleanup(func() { removeLabs(t, w.home()) })
 			w.pass(t, "up --members 1 --tls "+cmp.Or(map[string]string{"plain": "off"}[access], "mutual"), "")
 			w.etcdctl = func(args string) string { return w.pass(t, "exec m1 -- etcdctl "+args, "") }
 			if access == "login" { // by the name in the certificate

@@ -83,7 +83,7 @@ func TestZoo(t *testing.T) {
 // try brings an animal into all its states on the machines of a directory.
 func (a animal) try(t *testing.T, dir string) {
 	runHere(t, zooCommand, "up", dir, a.name)
-	b := &backend{driver: "ssh", dir: t.TempDir(), binary: os.Getenv("ETCDRILL_BINARY"), inventory: filepath.Join(dir, "hosts.yaml")}
+	b := built(t, "ssh", filepath.Join(dir, "hosts.yaml"))
 	page, all := a.startPage(), triesAll()
 	adoptable := false
 	for _, state := range a.states {

@@ -1,7 +1,6 @@
 package main
 
 import (
-	"context"
 	"regexp"
 	"strings"
 	"testing"
@@ -58,8 +57,7 @@ func editK3sSettings(advice string) string {
 
 func waitFor(t *testing.T, what string, holds func() bool) {
 	t.Helper()
-	ctx, cancel := context.WithTimeout(t.Context(), 3*time.Minute)
-	defer cancel()
+	ctx := inTime(t)
 	for !holds() {
 		if lab.Sleep(ctx, time.Second) != nil {
 			t.Fatalf("waiting for %s: not in time", what)

@@ -65,9 +65,7 @@ func TestZooDirectly(t *testing.T) {
 
 	o.run(0, "remove m1", "member", "replace", "machine1", "--with", "machine4", "--rehearse")
 	replace := o.plan("remove machine1", "member", "replace", "machine1", "--with", "machine4")[0]
-	if err := killAfter(o.command(replace...), o.home(), 4); !wasKilled(err) {
-		t.Fatalf("member replace was not killed: %v", err)
-	}
+	o.expectKilled(t, 4, replace...)
 	said += o.run(0, "interrupted operation", "status") + o.change("", "resume") + o.run(0, "machine4 up", "status")
 	s.haveKeys(2, 3, 4)
 	s.leftNothing(1, 2, 3)
