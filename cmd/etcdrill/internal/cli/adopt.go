@@ -1,7 +1,6 @@
 package cli
 
 import (
-	"errors"
 	"fmt"
 	"os"
 	"path"
@@ -140,19 +139,6 @@ func (a *Adoption) Of(ds []*lab.Drill) error {
 		if a.adopt.Name != "" { // the limits in people's own drills are their objectives
 			d.Cluster.Adopt.FitElection = IsShipped(d)
 		}
-	}
-	return nil
-}
-
-// Refused is a usage error with all that is not done to the clusters that
-// chooseDrills adopt.
-func Refused(ds []*lab.Drill) error {
-	var errs []error
-	for _, d := range ds {
-		errs = append(errs, drill.CheckAdopted(d))
-	}
-	if err := errors.Join(errs...); err != nil {
-		return exit.Usagef("%s", err)
 	}
 	return nil
 }

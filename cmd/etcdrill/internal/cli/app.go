@@ -3,10 +3,9 @@ package cli
 
 import (
 	"cmp"
-	"crypto/rand"
-	"encoding/binary"
 	"errors"
 	"io"
+	"math/rand/v2"
 	"os"
 	"strings"
 
@@ -77,11 +76,8 @@ type App struct {
 // CommandName is how people call a command, such as "check writes".
 func CommandName(c *cobra.Command) string { return strings.TrimPrefix(c.CommandPath(), "etcdrill ") }
 
-func AnySeed() uint64 {
-	var b [8]byte
-	rand.Read(b[:])
-	return uint64(binary.LittleEndian.Uint32(b[:])) // short enough to type
-}
+// AnySeed returns a random seed that is short enough to type.
+func AnySeed() uint64 { return uint64(rand.Uint32()) }
 
 // OnDriver adds the flags of the present driver to a command that finds no lab by its name.
 func (a *App) OnDriver(command string) string {

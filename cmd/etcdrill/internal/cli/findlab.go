@@ -103,9 +103,7 @@ func (a *App) openLab(ctx context.Context, name string) (*lab.Cluster, error) {
 	if err != nil {
 		return nil, err
 	}
-	if name == "" {
-		name = os.Getenv("ETCDRILL_LAB")
-	}
+	name = cmp.Or(name, os.Getenv("ETCDRILL_LAB"))
 	if name == "" {
 		// A host that does not answer hides no lab that is known here.
 		left, err := drv.ListLabs(ctx)

@@ -15,26 +15,14 @@ import (
 )
 
 // JSON tells whether the result is to be JSON.
-func (a *App) JSON() (bool, error) {
-	switch a.Output {
-	case "json":
-		return true, nil
-	case "text":
-		return false, nil
-	}
-	return false, exit.Usagef("--output %s: expected text or json", a.Output)
-}
+func (a *App) JSON() bool { return a.Output == "json" }
 
 // Print writes a result, as JSON where that is wanted.
 func (a *App) Print(v any, text func()) error {
-	asJSON, err := a.JSON()
-	if err != nil {
-		return err
-	}
 	if a.Interrupts.voids() {
 		return context.Canceled
 	}
-	if !asJSON {
+	if !a.JSON() {
 		text()
 		return nil
 	}

@@ -30,7 +30,7 @@ type Wording struct {
 // Wording hides internals from those who operate a cluster. --verbose and JSON keep them, and so do the commands for drills,
 // whose subject they are.
 func (a *App) Wording(cmd *cobra.Command) Wording {
-	hides := !a.Verbose && a.Output != "json" && cmd.Annotations[worksDirectly] != ""
+	hides := !a.Verbose && !a.JSON() && cmd.Annotations[worksDirectly] != ""
 	return Wording{Command: cmd, Aim: a.Aim, hidesInternals: hides}
 }
 

@@ -51,7 +51,7 @@ func (t *appTest) run(ctx context.Context, cases []suite.Case) error {
 			b.stopped = true
 		}
 	}
-	if t.Output != "json" && len(work) > 0 {
+	if !t.JSON() && len(work) > 0 {
 		t.Say("running %s, %d at a time", lab.Counted(len(work), "fault"), min(len(work), max(1, t.parallel)))
 	}
 	b.runAll(ctx, work, max(1, t.parallel))
@@ -102,7 +102,7 @@ func (r *testRun) judge(report *lab.Report) suite.Result {
 
 func (r *testRun) add(result suite.Result) {
 	r.results = append(r.results, result)
-	if r.Output != "json" {
+	if !r.JSON() {
 		r.writeResult(result)
 	}
 }
@@ -175,20 +175,10 @@ func labelCause(r suite.Result) string {
 
 // repeatOnly is the command line with --only for one fault.
 func repeatOnly(args []string, fault string) []string {
-	out := []string{"etcdrill"}
-	for i := 0; i < len(args); i++ {
-		switch arg := args[i]; {
-		case arg == "--":
-			return append(out, args[i:]...)
-		case arg == "--only":
-			i++
-		case arg == "test" && !slices.Contains(out, arg):
-			out = append(out, arg, "--only", fault)
-		case !strings.HasPrefix(arg, "--only="):
-			out = append(out, arg)
-		}
-	}
-	return out
+	own, program := cli.SplitAtDashes(args)
+	own = cli.WithoutFlag(own, "--only")
+	at := slices.Index(own, "test") + 1
+	return slices.Concat([]string{"etcdrill"}, own[:at], []string{"--only", fault}, own[at:], program)
 }
 
 func (t *appTest) writeResult(r suite.Result) {

@@ -18,6 +18,7 @@ import (
 	"time"
 
 	"github.com/spf13/cobra"
+	"golang.org/x/sync/errgroup"
 
 	"github.com/etcdrill/etcdrill/cmd/etcdrill/internal/cli"
 	"github.com/etcdrill/etcdrill/lab"
@@ -31,11 +32,7 @@ import (
 
 // RunRehearsal runs a drill, and prints how long the steps of its operations took. It skips the first operations.
 func RunRehearsal(ctx context.Context, a *cli.App, drv lab.Driver, d *lab.Drill, skip int) ([]operation.StepTime, error) {
-	asJSON, err := a.JSON()
-	if err != nil {
-		return nil, err
-	}
-	b := &Batch{App: a, Driver: drv, Out: RunsDir(), Keep: engine.KeepNever, Quiet: a.Quiet || asJSON, Json: asJSON}
+	b := &Batch{App: a, Driver: drv, Out: RunsDir(), Keep: engine.KeepNever, Quiet: a.Quiet || a.JSON(), Json: a.JSON()}
 	ended := b.run(ctx, []Job{{Drill: d, Seed: cli.AnySeed()}}, 1)
 	if len(b.reports) == 0 {
 		return nil, ended
@@ -52,7 +49,7 @@ func RunRehearsal(ctx context.Context, a *cli.App, drv lab.Driver, d *lab.Drill,
 	for _, s := range past[min(skip, len(past)):] {
 		steps = append(steps, s.Times()...)
 	}
-	if !asJSON {
+	if !a.JSON() {
 		WriteStepTimes(a.Out, steps, nil)
 		if r.WriteOutage != nil {
 			fmt.Fprintf(a.Out, "longest time without an accepted write: %.2fs\n", *r.WriteOutage)
@@ -233,23 +230,17 @@ func (b *Batch) runAll(ctx context.Context, work []Job, parallel int) {
 		b.parallel = parallel
 	}
 
-	jobs := make(chan Job, len(work))
+	var running errgroup.Group
+	running.SetLimit(parallel)
 	for _, j := range work {
-		jobs <- j
-	}
-	close(jobs)
-	var wg sync.WaitGroup
-	for range min(parallel, len(work)) {
-		wg.Go(func() {
-			for j := range jobs {
-				if ctx.Err() != nil || b.stop() {
-					return
-				}
+		running.Go(func() error {
+			if ctx.Err() == nil && !b.stop() {
 				b.One(ctx, j)
 			}
+			return nil
 		})
 	}
-	wg.Wait()
+	_ = running.Wait() // One keeps its errors in the batch.
 }
 
 // Finish prints what is about all runs, and returns the exit code.

@@ -42,13 +42,10 @@ with --quiet, it runs unattended.`,
 				return err
 			}
 			var all []lesson
-			minutes, skipped := 0, map[string]int{}
+			minutes := 0
 			for _, l := range found {
 				all = append(all, lesson{l, l.Level()})
 				minutes += l.Minutes
-				if why := l.Drivers[a.Driver]; why != "" {
-					skipped[why]++
-				}
 			}
 			return a.Print(all, func() {
 				cli.WriteTable(a.Out, "  LESSON\tMINUTES\tLEVEL\tEXERCISE\tWHAT", all, func(l lesson) []any {
@@ -56,7 +53,7 @@ with --quiet, it runs unattended.`,
 				})
 				fmt.Fprintln(a.Out)
 				width := cli.TerminalWidth(os.Stdout, cli.HelpWidth)
-				if text := a.countSkipped(len(all), skipped); text != "" {
+				if text := a.countSkipped(found); text != "" {
 					cli.WrapColumns(a.Out, width, "", 0, text)
 				}
 				fmt.Fprintf(a.Out, "%d lessons, %d minutes. To start the first one: etcdrill run %s\n", len(all), minutes, all[0].Name)

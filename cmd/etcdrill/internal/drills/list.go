@@ -46,7 +46,7 @@ action, fault and check with its arguments. The word "existing" chooses the dril
 				}
 			}
 			ask := []string{a.Driver} // others may be slow to answer
-			if asJSON, _ := a.JSON(); asJSON || wide {
+			if a.JSON() || wide {
 				ask = drivers.Names()
 			}
 			found, err := a.findListed(cmd.Context(), args, tags, ask)
@@ -185,7 +185,7 @@ func (a commands) writeList(found []listed, width int) {
 			column = max(column, len(l.Name)+4)
 		}
 	}
-	group, skipped := "", map[string]int{}
+	group := ""
 	for i, l := range found {
 		if l.Group != group {
 			if i > 0 {
@@ -194,12 +194,9 @@ func (a commands) writeList(found []listed, width int) {
 			group = l.Group
 			fmt.Fprintf(a.Out, "%s:\n", group)
 		}
-		if why := l.Drivers[a.Driver]; why != "" {
-			skipped[why]++
-		}
 		cli.WrapColumns(a.Out, width, markOf(l, a.Driver)+l.Name, column, l.Title)
 	}
-	if text := a.countSkipped(len(found), skipped); text != "" {
+	if text := a.countSkipped(found); text != "" {
 		fmt.Fprintln(a.Out)
 		cli.WrapColumns(a.Out, width, "", 0, text)
 	}
@@ -244,14 +241,17 @@ func markOf(l listed, driver string) string {
 	return "  "
 }
 
-// countSkipped says how many of the drills can't run here. skipped has their numbers by reason.
-func (a commands) countSkipped(drills int, skipped map[string]int) string {
-	count, doctor := 0, "etcdrill doctor"
-	for why, n := range skipped {
-		if n == drills {
-			return fmt.Sprintf("With --driver %s none of them can run here: %s", a.Driver, why)
+// countSkipped says how many of the drills can't run here.
+func (a commands) countSkipped(found []listed) string {
+	var reasons []string
+	for _, l := range found {
+		if why := l.Drivers[a.Driver]; why != "" {
+			reasons = append(reasons, why)
 		}
-		count += n
+	}
+	count, doctor := len(reasons), "etcdrill doctor"
+	if count == len(found) && len(slices.Compact(reasons)) == 1 {
+		return fmt.Sprintf("With --driver %s none of them can run here: %s", a.Driver, reasons[0])
 	}
 	if a.Driver != local.Name {
 		doctor += " --driver " + a.Driver

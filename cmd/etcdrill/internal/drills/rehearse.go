@@ -42,10 +42,6 @@ Exit code 1 means that the backup is bad or missing, and 3 that it could not
 be tested.`,
 		Args: cobra.ExactArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
-			asJSON, err := a.JSON()
-			if err != nil {
-				return err
-			}
 			if err := checkKeep(keep); err != nil {
 				return err
 			}
@@ -59,7 +55,7 @@ be tested.`,
 			}
 			t.RunDrill = func(ctx context.Context, drv lab.Driver, d *lab.Drill) (*lab.Report, error) {
 				// With Json, a batch leaves printing the report to us.
-				b := &Batch{App: a.App, Driver: drv, Out: out, Keep: engine.Keep(keep), Quiet: a.Quiet || asJSON, Json: true}
+				b := &Batch{App: a.App, Driver: drv, Out: out, Keep: engine.Keep(keep), Quiet: a.Quiet || a.JSON(), Json: true}
 				job := Job{Drill: d, Seed: cli.AnySeed()}
 				a.Interrupts.Set(b.Interruption([]Job{job}))
 				if b.One(ctx, job); len(b.reports) == 0 {
@@ -67,10 +63,10 @@ be tested.`,
 				}
 				return b.reports[0], b.Failed
 			}
-			t.Done = func(r rehearsal.Result) { a.printRestoreTest(t, r, out, asJSON) }
+			t.Done = func(r rehearsal.Result) { a.printRestoreTest(t, r, out) }
 			a.Interrupts.Set(cli.Temporary)
 			results, err := t.Run(cmd.Context())
-			return a.endRehearsal(results, asJSON, err)
+			return a.endRehearsal(results, err)
 		},
 	}
 	f := cmd.Flags()
@@ -91,14 +87,14 @@ be tested.`,
 }
 
 // printRestoreTest prints the checks of a test, after the drill's report if that has more to say.
-func (a commands) printRestoreTest(t *rehearsal.BackupTest, r rehearsal.Result, out string, asJSON bool) {
+func (a commands) printRestoreTest(t *rehearsal.BackupTest, r rehearsal.Result, out string) {
 	if r.SourceSHA256 != "" {
 		fmt.Fprintf(a.Err, "%s is unchanged, SHA-256 %s\n", t.Source, r.SourceSHA256)
 	}
 	if r.RestoreSeconds > 0 {
 		fmt.Fprintf(a.Err, "restored on %s in %.1fs\n", lab.Counted(t.Members, "member"), r.RestoreSeconds)
 	}
-	if asJSON || r.Err != nil && t.Pick != rehearsal.PickAll || r.File == "" {
+	if a.JSON() || r.Err != nil && t.Pick != rehearsal.PickAll || r.File == "" {
 		return
 	}
 	links := ""
@@ -123,7 +119,7 @@ func (a commands) printRestoreTest(t *rehearsal.BackupTest, r rehearsal.Result, 
 }
 
 // endRehearsal prints the JSON or a summary, and returns what ends the command. unrecorded is the error of the run.
-func (a commands) endRehearsal(results []rehearsal.Result, asJSON bool, unrecorded error) error {
+func (a commands) endRehearsal(results []rehearsal.Result, unrecorded error) error {
 	if len(results) == 0 {
 		return unrecorded
 	}
@@ -147,7 +143,7 @@ func (a commands) endRehearsal(results []rehearsal.Result, asJSON bool, unrecord
 			passed++
 		}
 	}
-	if asJSON {
+	if a.JSON() {
 		unrecorded = errors.Join(unrecorded, reports.JSON(a.Out, all))
 	} else if len(results) > 1 {
 		fmt.Fprintf(a.Out, "\n%d of %d snapshots passed\n", passed, len(results))
@@ -160,8 +156,5 @@ func (a commands) endRehearsal(results []rehearsal.Result, asJSON bool, unrecord
 	if a.Interrupts.Ctx.Err() != nil {
 		code = exit.Interrupted
 	}
-	if code != exit.Pass {
-		return &exit.Error{Code: code}
-	}
-	return nil
+	return exitWith(code)
 }

@@ -67,7 +67,7 @@ func (r *reportCommand) reportOne(ctx context.Context, dir string) error {
 	if err != nil {
 		return err
 	}
-	if r.Output == "json" {
+	if r.JSON() {
 		err = reports.JSON(r.Out, []*lab.Report{report})
 	} else {
 		err = reports.Text(r.Out, report, dir, reports.Terminal(os.Stdout, os.Getenv))

@@ -140,7 +140,7 @@ func (r *runCommand) newBatch(ctx context.Context, work []Job) (b *Batch, err er
 	if r.listen != "" && !r.isLive {
 		return nil, exit.Usagef("--listen: expected --live as well")
 	}
-	b = &Batch{App: r.App, Out: r.out, Keep: engine.Keep(r.keep), Json: r.Output == "json", failFast: r.failFast}
+	b = &Batch{App: r.App, Out: r.out, Keep: engine.Keep(r.keep), Json: r.JSON(), failFast: r.failFast}
 	if b.Apps, err = r.allowCommands(listDrills(work), r.allowed); err != nil {
 		return nil, err
 	}

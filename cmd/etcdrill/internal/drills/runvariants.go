@@ -8,7 +8,6 @@ import (
 	"maps"
 	"slices"
 
-	"github.com/etcdrill/etcdrill/cmd/etcdrill/internal/cli"
 	"github.com/etcdrill/etcdrill/cmd/etcdrill/internal/vary"
 	"github.com/etcdrill/etcdrill/drivers"
 	"github.com/etcdrill/etcdrill/lab"
@@ -52,7 +51,7 @@ func (r *runCommand) chooseVariants(ctx context.Context, args []string) ([]*chos
 	if err := joinUsage(append(problems, r.choice.checkSelection(sources)...)); err != nil {
 		return nil, err
 	}
-	if err := cli.Refused(all); err != nil {
+	if err := refuseProblems(all, drill.CheckAdopted); err != nil {
 		return nil, err
 	}
 	return chosen, r.checkBeforeRun(all)

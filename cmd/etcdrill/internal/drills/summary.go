@@ -45,7 +45,7 @@ func (a commands) publish(dir string, result *results.Result) error {
 // showResult publishes and prints the result. As JSON it prints the list of reports, as for a single run.
 func (a commands) showResult(dir string, result *results.Result, all []*lab.Report) error {
 	unsaved := a.publish(dir, result)
-	if a.Output == "json" {
+	if a.JSON() {
 		for _, sentence := range slices.Concat(result.Notes, result.Missing) {
 			fmt.Fprintln(a.Err, reports.PlainLine(sentence))
 		}

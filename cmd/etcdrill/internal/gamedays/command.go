@@ -166,8 +166,7 @@ func (c *command) checkFlags() error {
 	if err := c.Alerts.Valid(); err != nil && given("alerts") {
 		return exit.Usagef("--alerts: %s", err)
 	}
-	_, err := c.JSON()
-	return err
+	return nil
 }
 
 func (c *command) readObjectives() error {

@@ -49,11 +49,10 @@ func (p *play) run(ctx context.Context, found lab.Spec) error {
 	}
 	p.connectSteps(d)
 
-	asJSON, _ := p.JSON()
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	b := &drills.Batch{App: p.App, Driver: driver, Out: p.out, Keep: engine.KeepNever, Apps: apps.Start,
-		Json: asJSON, Quiet: p.Quiet || asJSON || p.surprise, Tell: func(e lab.Event) { p.follow(ctx, e) }}
+		Json: p.JSON(), Quiet: p.Quiet || p.JSON() || p.surprise, Tell: func(e lab.Event) { p.follow(ctx, e) }}
 	b.One(ctx, drills.Job{ID: p.id, Drill: d, Seed: p.seed, Repeat: p.repeatCommand(), Cluster: p.nameCluster()})
 	return b.Finish()
 }

@@ -6,14 +6,13 @@ import (
 	"errors"
 	"fmt"
 	"os/user"
-	"slices"
 	"strings"
-	"sync"
 
 	"github.com/spf13/cobra"
 
 	"github.com/etcdrill/etcdrill/cmd/etcdrill/internal/cli"
 	"github.com/etcdrill/etcdrill/drivers/ssh"
+	"github.com/etcdrill/etcdrill/lab"
 	"github.com/etcdrill/etcdrill/lab/exit"
 )
 
@@ -85,23 +84,20 @@ func (a commands) printHosts(ctx context.Context, hosts []*ssh.Host, do func(con
 		Error string `json:"error,omitempty"`
 	}
 	rows := make([]row, len(hosts))
-	var all sync.WaitGroup
-	for i, h := range hosts {
-		all.Go(func() {
-			rows[i] = row{Name: h.Name(), Login: fmt.Sprint(h.Config().Login)}
-			mark, err := do(ctx, h)
-			if err != nil {
-				rows[i].Error = err.Error()
-				return
-			}
-			rows[i].Mark = mark
-		})
-	}
-	all.Wait()
+	failed := lab.Each(hosts, func(i int, h *ssh.Host) error {
+		rows[i] = row{Name: h.Name(), Login: fmt.Sprint(h.Config().Login)}
+		mark, err := do(ctx, h)
+		if err != nil {
+			rows[i].Error = err.Error()
+			return err
+		}
+		rows[i].Mark = mark
+		return nil
+	})
 	err := a.Print(rows, func() {
 		cli.WriteTable(a.Out, "HOST\tLOGIN\tMARK", rows, func(r row) []any { return []any{r.Name, r.Login, cmp.Or(r.Error, r.Mark)} })
 	})
-	if err == nil && slices.ContainsFunc(rows, func(r row) bool { return r.Error != "" }) {
+	if err == nil && failed != nil {
 		return &exit.Error{Code: exit.Trouble} // the table says which and why
 	}
 	return err

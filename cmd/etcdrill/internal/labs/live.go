@@ -118,8 +118,6 @@ func followSession(ctx context.Context, c *lab.Cluster, page *reports.Live) {
 	var line []byte
 	begun := map[string][]lab.Event{} // faults of earlier steps
 	var sessions []time.Time          // when each command began
-	tick := time.NewTicker(50 * time.Millisecond)
-	defer tick.Stop()
 	past := true
 	for {
 		if file == nil {
@@ -160,10 +158,8 @@ func followSession(ctx context.Context, c *lab.Cluster, page *reports.Live) {
 				}
 			}
 		}
-		select {
-		case <-ctx.Done():
+		if lab.Sleep(ctx, 50*time.Millisecond) != nil {
 			return
-		case <-tick.C:
 		}
 	}
 }

@@ -34,19 +34,20 @@ func (a commands) status() *cobra.Command {
 		ValidArgsFunction: a.CompleteLabs,
 	}
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
+		name := strings.Join(args, "")
 		if c, err := a.Endpoints(cmd.Context()); err != nil {
 			return err
 		} else if c != nil {
 			return a.printEndpoints(c)
 		}
 		if a.NamesStatefulSet() {
-			return a.printReplicas(cmd.Context(), strings.Join(args, ""))
+			return a.printReplicas(cmd.Context(), name)
 		}
 		if a.Opened != nil { // for an exercise, which doesn't say what was broken
 			a.writeStatus(a.Opened, a.Parts.Look(cmd.Context(), a.Opened), nil, nil, nil, nil)
 			return nil
 		}
-		if site, err := a.Site(cmd.Context(), strings.Join(args, "")); err != nil {
+		if site, err := a.Site(cmd.Context(), name); err != nil {
 			return err
 		} else if site != nil {
 			c, err := a.Cluster(cmd.Context(), "")
@@ -55,7 +56,7 @@ func (a commands) status() *cobra.Command {
 			}
 			return a.printStatus(cmd.Context(), c, "")
 		}
-		drv, err := a.OpenFor(strings.Join(args, ""))
+		drv, err := a.OpenFor(name)
 		if err != nil {
 			return err
 		}
@@ -65,10 +66,6 @@ func (a commands) status() *cobra.Command {
 		}
 		if len(args) == 0 && len(left) != 1 && len(cli.KeptLabs(left)) != 1 {
 			return errors.Join(a.printLabs(cmd.Context(), drv, left), err)
-		}
-		name := ""
-		if len(args) == 1 {
-			name = args[0]
 		}
 		c, err := a.Cluster(cmd.Context(), name)
 		if err != nil {

@@ -33,14 +33,14 @@ and power switch. They don't need root, and they run until
 		RunE: func(c *cobra.Command, _ []string) error { return c.Help() },
 	}
 	dir := cmd.PersistentFlags().String("dir", "", "keep images and machines here (default: etcdrill/vm in the user's cache directory)")
-	v := &vmCommands{App: a.App, dir: dir}
+	v := &vmCommands{commands: a, dir: dir}
 	cmd.AddCommand(v.build(), v.up(), v.down(), v.list(), v.inventory(), v.power(), v.ssh())
 	return cmd
 }
 
 // vmCommands are the commands about virtual machines.
 type vmCommands struct {
-	*cli.App
+	commands
 	dir *string
 }
 
@@ -173,11 +173,7 @@ func (v *vmCommands) down() *cobra.Command {
 			if err == nil && len(gone) == 0 {
 				v.Say("no virtual machine to remove")
 			}
-			return errors.Join(err, v.App.Print(gone, func() {
-				for _, name := range gone {
-					fmt.Fprintln(v.Out, name)
-				}
-			}))
+			return errors.Join(err, v.printNames(gone))
 		},
 	}
 }

@@ -141,7 +141,7 @@ func (a commands) runCommand(ctx context.Context, c *lab.Cluster, argv []string)
 	}
 	cmd := exec.CommandContext(ctx, argv[0], argv[1:]...)
 	cmd.Stdin, cmd.Stdout, cmd.Stderr = os.Stdin, a.Out, a.Err
-	if a.Output == "json" {
+	if a.JSON() {
 		cmd.Stdout = a.Err
 	}
 	cmd.Env = append(apps.Isolate(os.Environ()), env...)

@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"path/filepath"
 	"strings"
-	"text/tabwriter"
 
 	"github.com/spf13/cobra"
 
@@ -148,20 +147,15 @@ func (a commands) storedList(kind backup.Kind) *cobra.Command {
 				fmt.Fprintf(a.Out, "no %ss in %s\n", kind, s.Where)
 				return
 			}
-			w := tabwriter.NewWriter(a.Out, 0, 0, 2, ' ', 0)
-			fmt.Fprintln(w, "NAME\tREVISION\tKEYS\tBYTES\tSOURCE\tNOTES")
-			for _, e := range all {
-				fmt.Fprintln(w, strings.Join(append([]string{e.Name}, columns(e)...), "\t"))
-			}
-			w.Flush()
+			cli.WriteTable(a.Out, "NAME\tREVISION\tKEYS\tBYTES\tSOURCE\tNOTES", all, columns)
 		})
 	})
 }
 
-// columns are what `list` says of a backup behind its name.
-func columns(e backup.Entry) []string {
+// columns are what `list` says of a backup.
+func columns(e backup.Entry) []any {
 	if e.Problem != nil {
-		return []string{"-", "-", "-", "-", e.Problem.Error()}
+		return []any{e.Name, "-", "-", "-", "-", e.Problem.Error()}
 	}
 	var notes []string
 	note := func(is bool, text string) {
@@ -176,10 +170,10 @@ func columns(e backup.Entry) []string {
 	}
 	note(e.IsAutomatic(), "saved before "+b.Before)
 	if b.Data == nil {
-		return []string{"-", "-", "-", "-", strings.Join(append(notes, "no data that could be restored"), "; ")}
+		return []any{e.Name, "-", "-", "-", "-", strings.Join(append(notes, "no data that could be restored"), "; ")}
 	}
 	note(b.Data.Boot != nil, "a member was booted from it")
-	return []string{fmt.Sprint(b.Data.Revision), fmt.Sprint(b.Data.Keys), fmt.Sprint(b.Data.Size), b.Data.Source, strings.Join(notes, "; ")}
+	return []any{e.Name, b.Data.Revision, b.Data.Keys, b.Data.Size, b.Data.Source, strings.Join(notes, "; ")}
 }
 
 func (a commands) storedShow(kind backup.Kind) *cobra.Command {

@@ -84,7 +84,7 @@ func (a commands) aimFixes(findings []diagnosis.Finding, recovering lab.Advice) 
 // endDiagnosis says how to go on with a cluster that is not known to be healthy, and returns the exit code. recovering is nil
 // if recover has no way to it.
 func (a commands) endDiagnosis(d diagnosis.Diagnosis, recovering *lab.Advice, again lab.Advice) error {
-	if cause, found := findCause(d.Findings); found && !a.Quiet && a.Output != "json" {
+	if cause, found := findCause(d.Findings); found && !a.Quiet && !a.JSON() {
 		fmt.Fprintln(a.Err)
 		if d.Verdict == lab.Fail && recovering != nil {
 			writeCause(a.Err, cause)

@@ -29,7 +29,7 @@ type screen struct {
 // choose shows the plans, and asks for a code.
 func (s screen) choose(a *incident.Assessment) (int, error) {
 	out := s.Out
-	if asJSON, _ := s.JSON(); asJSON {
+	if s.JSON() {
 		out = s.Err
 	}
 	s.write(out, a)
@@ -68,7 +68,7 @@ func (s screen) end(out *incident.Outcome) error {
 			fmt.Fprintf(s.Out, "Nothing to do: %s is healthy.\n", s.cluster.Title())
 		}
 		if out.Verdict == lab.Pass && len(out.Plans) == 0 {
-			s.wrap(s.Out, "", 0, out.Describe())
+			cli.PrintAdvice(s.Out, "", 0, out.Describe())
 			s.writeWarnings(s.Out, out.Findings)
 		}
 		for _, p := range out.Plans {
@@ -114,20 +114,20 @@ func (s screen) write(w io.Writer, a *incident.Assessment) {
 			title = fmt.Sprintf("Plan %d, with the code %s", i+1, p.Code)
 		}
 		fmt.Fprintf(w, "\n%s\n", title)
-		s.wrap(w, "", 2, p.Summary+".")
+		cli.PrintAdvice(w, "", 2, p.Summary+".")
 		for n, step := range p.Steps {
 			if len(a.Plans) == 1 || s.Verbose {
-				s.wrap(w, fmt.Sprintf("%4d", n+1), 6, step)
+				cli.PrintAdvice(w, fmt.Sprintf("%4d", n+1), 6, step)
 			}
 		}
 		if title := s.cluster.Spec.Target().Direct.Title; title != "" {
-			s.wrap(w, "  Cluster:", 14, title)
+			cli.PrintAdvice(w, "  Cluster:", 14, title)
 		}
 		if loss := p.DescribeLoss(); loss != "" {
-			s.wrap(w, "  Data loss:", 14, loss)
+			cli.PrintAdvice(w, "  Data loss:", 14, loss)
 		}
 		if p.Seconds > 0 {
-			s.wrap(w, "  Time:", 14, "roughly "+describeSeconds(p.Seconds))
+			cli.PrintAdvice(w, "  Time:", 14, "roughly "+describeSeconds(p.Seconds))
 		}
 	}
 	if len(a.Plans) == 0 {
@@ -155,7 +155,7 @@ func (s screen) writeRefusal(w io.Writer, a *incident.Assessment) {
 		if strings.HasPrefix(line, " ") { // a command or a table
 			fmt.Fprintln(w, "  "+lab.Printable(line))
 		} else {
-			s.wrap(w, "", 2, line)
+			cli.PrintAdvice(w, "", 2, line)
 		}
 	}
 
@@ -235,17 +235,13 @@ func (s screen) writeFindings(w io.Writer, findings []diagnosis.Finding, withFix
 		if short && i > 0 {
 			text = shortenFinding(text)
 		}
-		s.wrap(w, "  -", 5, text)
+		cli.PrintAdvice(w, "  -", 5, text)
 		for _, line := range listFix(f) {
 			if withFixes {
 				fmt.Fprintf(w, "       %s\n", lab.Printable(s.AimAtLab(line, s.labName).String()))
 			}
 		}
 	}
-}
-
-func (s screen) wrap(w io.Writer, name string, column int, text string) {
-	cli.PrintAdvice(w, name, column, text)
 }
 
 func describeSeconds(seconds int) string {

@@ -15,9 +15,6 @@ import (
 // rehearseOperation performs an operation on a copy of a lab, under load, and keeps the times of
 // its steps in the directory of the lab, for compareForecast.
 func (a commands) rehearseOperation(ctx context.Context, name string, k operation.Kind, op operation.Operation, breakQuorum bool) (err error) {
-	if _, err := a.JSON(); err != nil { // the copy may take long
-		return err
-	}
 	drv, err := a.OpenNew()
 	if err != nil {
 		return err

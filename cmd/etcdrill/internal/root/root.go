@@ -47,7 +47,7 @@ func Run(args []string, out, err io.Writer) int {
 	if failed == nil {
 		return exit.Pass
 	}
-	return cli.PrintError(out, err, asJSON || a.Output == "json", failed, a.Wording(c))
+	return cli.PrintError(out, err, asJSON || a.JSON(), failed, a.Wording(c))
 }
 
 func asksForJSON(args []string) bool {
@@ -70,15 +70,16 @@ func New(a *cli.App) *cobra.Command {
 	}
 	root.RunE = func(c *cobra.Command, _ []string) error {
 		if cli.IsTerminal(os.Stdin) && cli.IsTerminal(os.Stdout) {
-			a.Interrupts.Set(cli.Interruption{Passes: true})
 			return chooser.NewMenu(a).Run(c.Context())
 		}
 		return c.Help()
 	}
 	root.PersistentPreRunE = func(c *cobra.Command, _ []string) error {
 		a.Command = c
-		_, err := a.JSON() // before anything is done
-		return cmp.Or(err, a.CheckStatefulSetFlags())
+		if a.Output != "text" && !a.JSON() {
+			return exit.Usagef("--output %s: expected text or json", a.Output)
+		}
+		return a.CheckStatefulSetFlags()
 	}
 	root.SetFlagErrorFunc(func(c *cobra.Command, err error) error { return cli.WrongFlag(c, err) })
 	root.SetHelpFunc(func(c *cobra.Command, args []string) {
