@@ -76,16 +76,21 @@ func wipeMembers(ctx context.Context, e *lab.Env) error {
 	})
 }
 
+// restoreMember makes the data of one member of a cluster of all nodes.
+func restoreMember(ctx context.Context, e *lab.Env, m *lab.Node, file string) error {
+	join := settings.Join{Cluster: map[string]string{}}
+	for _, peer := range e.Nodes {
+		join.Cluster[peer.Name] = peer.Etcd.PeerURL
+	}
+	_, err := etcd.Tool(ctx, e, m, "etcdutl", "snapshot", "restore", file, "--data-dir="+m.Etcd.DataDir,
+		"--name="+m.Name, "--initial-cluster="+join.String(), "--initial-advertise-peer-urls="+m.Etcd.PeerURL)
+	return err
+}
+
 // restoreAndStart does by hand, on all members at once, what etcd's manual says.
 func restoreAndStart(ctx context.Context, e *lab.Env, file string) error {
-	join := settings.Join{Cluster: map[string]string{}}
-	for _, m := range e.Nodes {
-		join.Cluster[m.Name] = m.Etcd.PeerURL
-	}
 	err := lab.Each(e.Nodes, func(_ int, m *lab.Node) error {
-		_, err := etcd.Tool(ctx, e, m, "etcdutl", "snapshot", "restore", file, "--data-dir="+m.Etcd.DataDir,
-			"--name="+m.Name, "--initial-cluster="+join.String(), "--initial-advertise-peer-urls="+m.Etcd.PeerURL)
-		if err != nil {
+		if err := restoreMember(ctx, e, m, file); err != nil {
 			return err
 		}
 		return etcd.Start(ctx, e, m)

@@ -18,7 +18,6 @@ import (
 
 	"github.com/etcdrill/etcdrill/lab"
 	"github.com/etcdrill/etcdrill/lab/etcd"
-	"github.com/etcdrill/etcdrill/lab/etcd/settings"
 )
 
 // rehearse measures the whole command `rehearse --members 1` against etcdutl snapshot restore and the start of etcd.
@@ -39,15 +38,8 @@ func (b *bench) rehearse(ctx context.Context) error {
 	e.ExpectFile(file)
 	var ours, floor []float64
 	for range 3 {
-		start, peer := time.Now(), settings.AdvertisedPeerURL(e.Spec, m)
-		_, err := etcd.Tool(ctx, e, m, "etcdutl", "snapshot", "restore", file, "--data-dir="+m.Etcd.DataDir,
-			"--name="+m.MemberName(), "--initial-cluster="+m.MemberName()+"="+peer, "--initial-advertise-peer-urls="+peer)
-		if err == nil {
-			err = etcd.Start(ctx, e, m)
-		}
-		if err == nil {
-			err = etcd.WaitReady(ctx, e.Cluster, m)
-		}
+		start := time.Now()
+		err := restoreAndStart(ctx, e, file)
 		floor = append(floor, since(start))
 		if err := errors.Join(err, etcd.Stop(ctx, e, m), os.RemoveAll(m.Etcd.DataDir)); err != nil {
 			return err

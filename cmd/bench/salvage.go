@@ -18,7 +18,6 @@ import (
 	"github.com/etcdrill/etcdrill/lab"
 	"github.com/etcdrill/etcdrill/lab/etcd"
 	"github.com/etcdrill/etcdrill/lab/etcd/datadir"
-	"github.com/etcdrill/etcdrill/lab/etcd/settings"
 )
 
 // salvage measures the command on an old database and the WAL since then. The floor is etcdutl snapshot restore, and
@@ -32,12 +31,7 @@ func (b *bench) salvage(ctx context.Context) error {
 	m, dir := e.Nodes[0], filepath.Join(b.dir, "salvage")
 	file, wreck, wal := dir+"/snapshot.db", dir+"/wreck", filepath.Join(m.Etcd.DataDir, "member", "wal")
 	defer func() { _ = os.RemoveAll(dir) }()
-	restore := func() error {
-		peer := settings.AdvertisedPeerURL(e.Spec, m)
-		_, err := etcd.Tool(ctx, e, m, "etcdutl", "snapshot", "restore", file, "--data-dir="+m.Etcd.DataDir,
-			"--name="+m.MemberName(), "--initial-cluster="+m.MemberName()+"="+peer, "--initial-advertise-peer-urls="+peer)
-		return err
-	}
+	restore := func() error { return restoreMember(ctx, e, m, file) }
 	start := func() error { return errors.Join(etcd.Start(ctx, e, m), etcd.WaitReady(ctx, e.Cluster, m)) }
 	remove := func() error { return errors.Join(etcd.Stop(ctx, e, m), os.RemoveAll(m.Etcd.DataDir)) }
 	duplicate := func(from, to string) error { return exec.CommandContext(ctx, "cp", "-R", from, to).Run() }
