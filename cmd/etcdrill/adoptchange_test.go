@@ -8,7 +8,6 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
-	"slices"
 	"strconv"
 	"strings"
 	"testing"
@@ -112,7 +111,7 @@ func TestAdoptChangeElsewhere(t *testing.T) {
 // Tests share the machines. After a test that has failed, or that destroys the cluster, the next one gets new ones.
 func kubeadmHosts(t *testing.T, destroys bool) (b *backend, hosts []*ssh.Host, n int) {
 	t.Helper()
-	if !slices.Contains(musts(), "kubeadm") {
+	if !testenv.Requires("kubeadm") {
 		t.Skip("make test-kind runs it")
 	}
 	args := strings.Fields(os.Getenv("ETCDRILL_KUBEADM"))

@@ -4,7 +4,6 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
-	"slices"
 	"strings"
 	"testing"
 
@@ -16,7 +15,7 @@ import (
 //
 //test:needs zoo
 func TestZooWithoutQuorum(t *testing.T) {
-	if !slices.Contains(musts(), "zoo") || !triesAll() {
+	if !testenv.Requires("zoo") || !triesAll() {
 		t.Skip("make test-zoo ALL=1 runs it")
 	}
 	dir := strings.Fields(os.Getenv("ETCDRILL_ZOO"))[0] + "-lost"

@@ -43,10 +43,6 @@ func here(t *testing.T) *backend {
 	return b
 }
 
-// musts are what CI says that has to be there; vm says that the machines of the
-// inventory have kernels and clocks of their own.
-func musts() []string { return strings.Split(os.Getenv("ETCDRILL_MUST"), ",") }
-
 // triesAll tells whether this is a run with ALL=1, which also has time for what cheaper tests show too.
 func triesAll() bool {
 	return slices.Contains([]string{"all", "kubernetes"}, os.Getenv("ETCDRILL_DRILLS"))
@@ -60,11 +56,12 @@ func leaveToAll(t *testing.T, cheaper string) {
 	}
 }
 
-// backends runs a test on every driver that ETCDRILL_MUST names, beside local.
+// backends runs a test on every driver that ETCDRILL_MUST names, beside local. There, vm says that the machines of the
+// inventory have kernels and clocks of their own.
 func backends(t *testing.T, test func(t *testing.T, b *backend)) {
 	ran := false
 	for _, driver := range []string{"docker", "ssh"} {
-		if !slices.Contains(musts(), driver) {
+		if !testenv.Requires(driver) {
 			continue
 		}
 		ran = true
@@ -168,7 +165,7 @@ func TestSameDrillElsewhere(t *testing.T) {
 		if !triesAll() {
 			drills = []string{drawDrill(t, b.driver)}
 		}
-		if slices.Contains(musts(), "vm") {
+		if testenv.Requires("vm") {
 			drills = []string{"leader-kill"}
 		}
 		for _, drill := range drills {
@@ -185,7 +182,7 @@ func TestSameDrillElsewhere(t *testing.T) {
 //
 //test:needs kube kind:all
 func TestKubernetes(t *testing.T) {
-	if !slices.Contains(musts(), "kube") && !slices.Contains(musts(), "kind") {
+	if !testenv.Requires("kube") && !testenv.Requires("kind") {
 		t.Skip("make test-kube and make test-kind run it")
 	}
 	for _, c := range []struct{ must, driver, drill, cheaper string }{
@@ -193,7 +190,7 @@ func TestKubernetes(t *testing.T) {
 		{"kube", "docker", "kubeadm-config-forgotten-bad", "doctor's test of that manifest"},
 		{"kind", "kind", "api-under-etcd-outage", ""},
 	} {
-		if !slices.Contains(musts(), c.must) {
+		if !testenv.Requires(c.must) {
 			continue
 		}
 		t.Run(c.driver+" "+c.drill, func(t *testing.T) {
@@ -211,7 +208,7 @@ func TestKubernetes(t *testing.T) {
 //test:needs docker ssh vm:all
 func TestHostsAreHostsElsewhere(t *testing.T) {
 	backends(t, func(t *testing.T, b *backend) {
-		if slices.Contains(musts(), "vm") {
+		if testenv.Requires("vm") {
 			b.own(t)
 			return
 		}
@@ -267,7 +264,7 @@ steps:
 func (b *backend) passes(t *testing.T, drill string) []string {
 	t.Helper()
 	args := []string{drill}
-	if slices.Contains(musts(), "vm") { // they may be emulated
+	if testenv.Requires("vm") { // they may be emulated
 		args = append(args, "--slow", "10")
 	}
 	r, ok := b.settle(t, triage.JudgeRun, args...)

@@ -3,11 +3,11 @@ package main
 import (
 	"encoding/json"
 	"os/exec"
-	"slices"
 	"strings"
 	"testing"
 	"time"
 
+	"github.com/etcdrill/etcdrill/fixtures/testenv"
 	"github.com/etcdrill/etcdrill/lab"
 	"github.com/etcdrill/etcdrill/lab/exit"
 	"github.com/etcdrill/etcdrill/lab/inspect/diagnosis"
@@ -19,7 +19,7 @@ import (
 //
 //test:needs kube
 func TestDoctorNamesTheCause(t *testing.T) {
-	if !slices.Contains(musts(), "kube") {
+	if !testenv.Requires("kube") {
 		t.Skip("make test-kube runs it")
 	}
 	b := built(t, "docker", "")

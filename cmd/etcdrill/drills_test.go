@@ -111,7 +111,7 @@ func TestShippedDrills(t *testing.T) {
 	var lessons []string // those that run here; all are tried, because people meet them first
 	used := map[string][]string{}
 	needsHosts := func(d *lab.Drill) bool { // make test-docker and make test-kube have them
-		return needsMachines(d) || slices.Contains(d.AllNeeds(), lab.CapKube) && !slices.Contains(musts(), "kube")
+		return needsMachines(d) || slices.Contains(d.AllNeeds(), lab.CapKube) && !testenv.Requires("kube")
 	}
 	for _, f := range scenarios.All() {
 		if outside.Match(f.Source) {
@@ -151,7 +151,7 @@ func TestShippedDrills(t *testing.T) {
 				t.Skip(strings.Join(drv.Capabilities(t.Context()).Lacks(d.AllNeeds()), "; "))
 			}
 			judge := judgeOrSkip
-			if slices.Contains(musts(), "trace") || slices.Contains(musts(), "kube") {
+			if testenv.Requires("trace") || testenv.Requires("kube") {
 				judge = triage.JudgeRun
 			}
 			r, ok := settle(t, judge, func(seed uint64) *lab.Report {

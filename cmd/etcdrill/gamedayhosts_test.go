@@ -15,6 +15,7 @@ import (
 	"github.com/google/shlex"
 
 	"github.com/etcdrill/etcdrill/fixtures/stock"
+	"github.com/etcdrill/etcdrill/fixtures/testenv"
 	"github.com/etcdrill/etcdrill/lab"
 	"github.com/etcdrill/etcdrill/lab/exit"
 )
@@ -29,7 +30,7 @@ type teamSite struct {
 
 func needsGameDayHosts(t *testing.T) {
 	t.Helper()
-	if !slices.Contains(musts(), "gameday") {
+	if !testenv.Requires("gameday") {
 		t.Skip("make test-gameday runs it")
 	}
 	t.Parallel()

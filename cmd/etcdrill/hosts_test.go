@@ -64,7 +64,7 @@ func runFixture(t *testing.T, script string, args ...string) {
 }
 
 func timeLimit() time.Duration {
-	if slices.Contains(musts(), "vm") { // emulated, perhaps
+	if testenv.Requires("vm") { // emulated, perhaps
 		return 10 * time.Minute
 	}
 	return 3 * time.Minute
@@ -166,7 +166,7 @@ func TestHostKeyChangesElsewhere(t *testing.T) {
 	backends(t, func(t *testing.T, b *backend) {
 		b.only(t, "ssh")
 		_, hosts := b.hosts(t)
-		if slices.Contains(musts(), "vm") {
+		if testenv.Requires("vm") {
 			t.Skip("emulated machines are few: make test-ssh has a fourth")
 		}
 		if len(hosts) < 4 {
@@ -215,7 +215,7 @@ func TestNetworkGoneElsewhere(t *testing.T) {
 		relays, _ := b.behindRelays(t, hosts)
 		drill := strings.Replace(broken, "steps:\n", "steps:\n  - {break: cut, member: m2, as: cut, within: 3m}\n  - {break: pause, member: m3, as: paused, within: 3m}\n", 1)
 		clocks := make([]time.Duration, len(hosts))
-		if slices.Contains(musts(), "vm") {
+		if testenv.Requires("vm") {
 			drill = strings.Replace(drill, "members: 3", "members: 3, heartbeat: 500ms, election: 5s", 1)
 			drill = strings.Replace(drill, "steps:\n", "steps:\n  - {break: clock-step, member: all, by: 2h, as: late, within: 5m}\n", 1)
 		}

@@ -14,6 +14,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/etcdrill/etcdrill/fixtures/testenv"
 	"github.com/etcdrill/etcdrill/lab"
 	"github.com/etcdrill/etcdrill/lab/etcd/settings"
 	"github.com/etcdrill/etcdrill/lab/exit"
@@ -108,14 +109,14 @@ func kills(t *testing.T, every int, few []string, test func(t *testing.T, b *rai
 		t.Skip("make test-kills runs it; it takes minutes")
 	}
 	on := here
-	if slices.Contains(musts(), "docker") {
+	if testenv.Requires("docker") {
 		on = func(t *testing.T) *backend { return elsewhere(t, "docker") }
 	} else {
 		t.Parallel() // or processors idle while the last labs of the other test end
 	}
 	for name, op := range killables {
 		movesData := strings.HasPrefix(name, "switch") || strings.HasPrefix(name, "restore")
-		if slices.Contains(musts(), "docker") && !movesData {
+		if testenv.Requires("docker") && !movesData {
 			continue
 		}
 		if which == "cover" {

@@ -7,7 +7,6 @@ import (
 	"os"
 	"path"
 	"path/filepath"
-	"slices"
 	"strings"
 	"testing"
 
@@ -89,7 +88,7 @@ kubectl get configmaps -o 'jsonpath={range .items[*]}{.metadata.name}={.data.val
 // planMachines names a directory for machines that only this test uses. Such tests need ALL=1.
 func planMachines(t *testing.T, must string) (b *backend, dir string) {
 	t.Helper()
-	if !slices.Contains(musts(), must) || !triesAll() {
+	if !testenv.Requires(must) || !triesAll() {
 		t.Skip("ALL=1 runs it")
 	}
 	return reserveMachines(t)

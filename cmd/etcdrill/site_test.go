@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
-	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -25,7 +24,7 @@ type site struct {
 // newSite makes machines with an sshd. They have etcd 3.5 in /opt/etcd. CI runs the test only if often is set.
 func newSite(t *testing.T, machines int, often bool) *site {
 	t.Helper()
-	if !slices.Contains(musts(), "zoo") || !often && !triesAll() {
+	if !testenv.Requires("zoo") || !often && !triesAll() {
 		t.Skip("make test-zoo ALL=1 runs it")
 	}
 	t.Parallel()

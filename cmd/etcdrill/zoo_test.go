@@ -10,6 +10,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/etcdrill/etcdrill/fixtures/testenv"
 	"github.com/etcdrill/etcdrill/lab"
 	"github.com/etcdrill/etcdrill/lab/exit"
 	"github.com/etcdrill/etcdrill/lab/inspect/diagnosis"
@@ -59,7 +60,7 @@ func readAnimals(t *testing.T) []animal {
 //
 //test:needs zoo
 func TestZoo(t *testing.T) {
-	if !slices.Contains(musts(), "zoo") {
+	if !testenv.Requires("zoo") {
 		t.Skip("make test-zoo runs it")
 	}
 	dirs := strings.Fields(os.Getenv("ETCDRILL_ZOO"))
