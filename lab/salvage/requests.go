@@ -13,6 +13,7 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"github.com/etcdrill/etcdrill/lab/etcd"
+	"github.com/etcdrill/etcdrill/lab/etcd/datadir"
 )
 
 // entryKind says what an entry may change.
@@ -94,20 +95,9 @@ func classify(e *raftpb.Entry, r *pb.InternalRaftRequest) entryKind {
 
 // listOps lists the puts and deletions of a request, in both branches of all transactions.
 func listOps(r *pb.InternalRaftRequest) (puts []*pb.PutRequest, deletes []*pb.DeleteRangeRequest) {
-	ops := []*pb.RequestOp{
-		{Request: &pb.RequestOp_RequestPut{RequestPut: r.GetPut()}},
-		{Request: &pb.RequestOp_RequestDeleteRange{RequestDeleteRange: r.GetDeleteRange()}},
-		{Request: &pb.RequestOp_RequestTxn{RequestTxn: r.GetTxn()}},
-	}
-	for i := 0; i < len(ops); i++ {
-		if p := ops[i].GetRequestPut(); p != nil {
-			puts = append(puts, p)
-		} else if d := ops[i].GetRequestDeleteRange(); d != nil {
-			deletes = append(deletes, d)
-		} else if t := ops[i].GetRequestTxn(); t != nil {
-			ops = append(append(ops, t.Success...), t.Failure...)
-		}
-	}
+	onPut := func(p *pb.PutRequest) { puts = append(puts, p) }
+	onDelete := func(d *pb.DeleteRangeRequest) { deletes = append(deletes, d) }
+	datadir.EachOp(r, onPut, onDelete)
 	return puts, deletes
 }
 

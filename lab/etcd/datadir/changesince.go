@@ -33,7 +33,7 @@ func FindLoggedChanges(ctx context.Context, m *lab.Node, after uint64) (OnlyCopy
 // FindChangesSince finds the changes that a stopped member has beyond a snapshot of its cluster. index is the
 // last log entry in the snapshot, or 0 if that is not known.
 func FindChangesSince(ctx context.Context, m *lab.Node, revision int64, index uint64) (OnlyCopy, error) {
-	d, err := openStoredDatabase(ctx, m, m.Etcd.DataDir)
+	d, err := openStoredDatabase(ctx, m)
 	if err != nil {
 		return OnlyCopy{}, err
 	}

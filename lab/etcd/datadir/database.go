@@ -72,25 +72,26 @@ type changeFunc func(rev, key, value []byte)
 // readDatabase reads all but Keys.
 func readDatabase(file string, note changeFunc) (*Database, error) {
 	d := &Database{Leased: map[string]int64{}, Encrypted: map[string]int{}}
-	err := inWholeDatabase(file, func(tx *bbolt.Tx) error {
-		var err error
+	err := inWholeDatabase(file, withKeys(func(keys *bbolt.Bucket) error {
 		encrypted := map[string]string{}
-		if d.Last, err = readKeys(tx, note, d.Leased, encrypted); err != nil {
+		if err := readKeys(keys, note, d.Leased, encrypted); err != nil {
 			return err
 		}
 		for _, by := range encrypted {
 			d.Encrypted[by]++
 		}
-		return d.readMetadata(tx)
-	})
+		return d.readMetadata(keys)
+	}))
 	return d, err
 }
 
 // readMetadata reads all but the keys, which come first.
-func (d *Database) readMetadata(tx *bbolt.Tx) (err error) {
+func (d *Database) readMetadata(keys *bbolt.Bucket) (err error) {
+	tx := keys.Tx()
 	if d.Leases, err = leases(tx, d.Leased); err != nil {
 		return err
 	}
+	d.Last = lastRevision(keys)
 	d.Compacted = compactedAt(tx)
 	d.Revision = max(1, d.Last, d.Compacted)
 	if meta := tx.Bucket([]byte("meta")); meta != nil {
@@ -120,15 +121,10 @@ func (d *Database) readMetadata(tx *bbolt.Tx) (err error) {
 // A compaction may have removed the highest one, as etcd before 3.5.15 does with
 // a deletion: then it is the revision of the compaction.
 func FileRevision(file string) (rev int64, err error) {
-	err = inDatabase(file, func(tx *bbolt.Tx) error {
-		b := tx.Bucket([]byte("key"))
-		if b == nil {
-			return fmt.Errorf("it has no key bucket")
-		}
-		k, _ := b.Cursor().Last()
-		rev = max(1, revisionOf(k), compactedAt(tx))
+	err = inDatabase(file, withKeys(func(keys *bbolt.Bucket) error {
+		rev = max(1, lastRevision(keys), compactedAt(keys.Tx()))
 		return nil
-	})
+	}))
 	return rev, err
 }
 
@@ -212,6 +208,38 @@ func inMapped(file string, flags int, do func(tx *bbolt.Tx) error) (err error) {
 	return nil
 }
 
+// withKeys gives do the bucket of keys, and refuses a database without one.
+func withKeys(do func(keys *bbolt.Bucket) error) func(*bbolt.Tx) error {
+	return func(tx *bbolt.Tx) error {
+		keys := tx.Bucket([]byte("key"))
+		if keys == nil {
+			return errors.New("it has no key bucket")
+		}
+		return do(keys)
+	}
+}
+
+// eachChange calls do with the changes in the bucket of keys, the oldest first.
+func eachChange(keys *bbolt.Bucket, do func(rev, key, value []byte, lease int64)) error {
+	return keys.ForEach(func(rev, record []byte) error {
+		if len(record) == 0 {
+			return nil // what a revision bump leaves (FE14): no key
+		}
+		key, value, lease, ok := keyValue(record)
+		if !ok {
+			return fmt.Errorf("revision %d: its record cannot be read", revisionOf(rev))
+		}
+		do(rev, key, value, lease)
+		return nil
+	})
+}
+
+// lastRevision is the highest one in the bucket of keys, 0 without any.
+func lastRevision(keys *bbolt.Bucket) int64 {
+	rev, _ := keys.Cursor().Last()
+	return revisionOf(rev)
+}
+
 // revisionOf is the revision a key of the bucket of keys begins with: eight
 // bytes, big endian. 0: it has none.
 func revisionOf(key []byte) int64 {
@@ -227,37 +255,20 @@ func deleted(key []byte) bool { return len(key) == 18 && key[17] == 't' }
 // readKeys takes all keys from a database, in order of their revisions, so that the
 // last one of each stays; leased gets the leases of those that have one, and encrypted the keys
 // of API servers that they need.
-func readKeys(tx *bbolt.Tx, note changeFunc, leased map[string]int64, encrypted map[string]string) (revision int64, err error) {
-	b := tx.Bucket([]byte("key"))
-	if b == nil {
-		return 0, fmt.Errorf("it has no key bucket")
-	}
-	err = b.ForEach(func(rev, record []byte) error {
-		revision = revisionOf(rev)
-		if len(record) == 0 {
-			return nil // what a revision bump leaves (FE14): no key
-		}
-		key, value, lease, ok := keyValue(record)
-		switch {
-		case !ok:
-			return fmt.Errorf("revision %d: its record cannot be read", revision)
-		case deleted(rev):
-			lease = 0
-		}
+func readKeys(keys *bbolt.Bucket, note changeFunc, leased map[string]int64, encrypted map[string]string) error {
+	return eachChange(keys, func(rev, key, value []byte, lease int64) {
 		note(rev, key, value)
 		if by := findEncryption(value); by != "" && !deleted(rev) {
 			encrypted[string(key)] = by
 		} else if len(encrypted) > 0 {
 			delete(encrypted, string(key))
 		}
-		if lease != 0 {
+		if lease != 0 && !deleted(rev) {
 			leased[string(key)] = lease
 		} else if len(leased) > 0 {
 			delete(leased, string(key))
 		}
-		return nil
 	})
-	return revision, err
 }
 
 // findEncryption finds the key by which API servers have encrypted a value; empty if it is not
@@ -306,29 +317,15 @@ type Record struct {
 // with their values.
 func ReadRecords(file, prefix string) (map[string]Record, error) {
 	out := map[string]Record{}
-	err := inDatabase(file, func(tx *bbolt.Tx) error {
-		b := tx.Bucket([]byte("key"))
-		if b == nil {
-			return fmt.Errorf("it has no key bucket")
-		}
-		return b.ForEach(func(rev, record []byte) error {
-			if len(record) == 0 {
-				return nil // what a revision bump leaves (FE14): no key
-			}
-			key, value, lease, ok := keyValue(record)
-			switch {
-			case !ok:
-				return fmt.Errorf("revision %d: its record cannot be read", revisionOf(rev))
-			case !strings.HasPrefix(string(key), prefix):
-				return nil
-			case deleted(rev):
+	err := inDatabase(file, withKeys(func(keys *bbolt.Bucket) error {
+		return eachChange(keys, func(rev, key, value []byte, lease int64) {
+			if deleted(rev) {
 				delete(out, string(key))
-				return nil
+			} else if strings.HasPrefix(string(key), prefix) {
+				out[string(key)] = Record{Value: bytes.Clone(value), Lease: lease}
 			}
-			out[string(key)] = Record{Value: bytes.Clone(value), Lease: lease}
-			return nil
 		})
-	})
+	}))
 	return out, err
 }
 
@@ -336,11 +333,7 @@ func ReadRecords(file, prefix string) (map[string]Record, error) {
 // their revisions, so a caller can go through all values in batches.
 func ReadValues(file string, keys etcd.Keys) (map[string][]byte, error) {
 	out := make(map[string][]byte, len(keys))
-	err := inDatabase(file, func(tx *bbolt.Tx) error {
-		b := tx.Bucket([]byte("key"))
-		if b == nil {
-			return fmt.Errorf("it has no key bucket")
-		}
+	err := inDatabase(file, withKeys(func(b *bbolt.Bucket) error {
 		records := b.Cursor()
 		for name, v := range keys {
 			if _, read := out[name]; read { // with another key of its transaction
@@ -357,7 +350,7 @@ func ReadValues(file string, keys etcd.Keys) (map[string][]byte, error) {
 			}
 		}
 		return nil
-	})
+	}))
 	return out, err
 }
 
@@ -416,11 +409,7 @@ func memberOf(record []byte) (etcd.Listed, error) {
 func ValueAt(file string, key string, data []byte) (name string, places []int64, err error) {
 	var record []byte
 	var back int // the value's last byte, from the record's end
-	err = inDatabase(file, func(tx *bbolt.Tx) error {
-		b := tx.Bucket([]byte("key"))
-		if b == nil {
-			return fmt.Errorf("it has no key bucket")
-		}
+	err = inDatabase(file, withKeys(func(b *bbolt.Bucket) error {
 		return b.ForEach(func(rev, r []byte) error {
 			k, v, _, ok := keyValue(r)
 			if ok && len(v) > 0 && !deleted(rev) && (key == string(k) || key == "" && record == nil) {
@@ -429,7 +418,7 @@ func ValueAt(file string, key string, data []byte) (name string, places []int64,
 			}
 			return nil
 		})
-	})
+	}))
 	if err != nil {
 		return "", nil, err
 	}

@@ -28,7 +28,7 @@ func (f DataFiles) ReadOutline(ctx context.Context, m *lab.Node) (Outline, error
 		return Outline{}, err
 	}
 	var o Outline
-	d, err := openStoredDatabase(ctx, m, m.Etcd.DataDir)
+	d, err := openStoredDatabase(ctx, m)
 	if err == nil {
 		o, err = d.readOutline()
 	}

@@ -36,23 +36,18 @@ func (s keySet) note(rev, key, _ []byte) {
 // ReadOverview is a quick ReadDatabase that only counts the keys.
 func ReadOverview(file string) (*Overview, error) {
 	o := &Overview{}
-	err := inWholeDatabase(file, func(tx *bbolt.Tx) error {
-		b := tx.Bucket([]byte("key"))
-		if b == nil {
-			return errors.New("it has no key bucket")
-		}
+	err := inWholeDatabase(file, withKeys(func(keys *bbolt.Bucket) error {
 		present := newKeySet()
-		records := b.Cursor()
+		records := keys.Cursor()
 		for rev, record := records.First(); rev != nil; rev, record = records.Next() {
-			o.Last = revisionOf(rev)
 			if key, _, _, ok := keyValue(record); ok {
 				present.note(rev, key, nil)
 			}
 		}
-		o.Size = tx.Size()
+		o.Size = keys.Tx().Size()
 		o.KeyCount = len(present.sums)
-		return o.readMetadata(tx)
-	})
+		return o.readMetadata(keys)
+	}))
 	return o, err
 }
 

@@ -31,10 +31,9 @@ const (
 	largestItem = 512 << 20
 )
 
-// openStoredDatabase opens the database in a data directory of a host, usually that of its member. If
-// the member runs, its pages may change, see DatabaseMembers.
-func openStoredDatabase(ctx context.Context, m *lab.Node, dir string) (*storedDatabase, error) {
-	return openDatabaseFile(ctx, m, DatabasePath(dir))
+// openStoredDatabase opens the database of a member. If that runs, its pages may change, see DatabaseMembers.
+func openStoredDatabase(ctx context.Context, m *lab.Node) (*storedDatabase, error) {
+	return openDatabaseFile(ctx, m, DatabasePath(m.Etcd.DataDir))
 }
 
 func openDatabaseFile(ctx context.Context, m *lab.Node, file string) (*storedDatabase, error) {
@@ -52,18 +51,14 @@ func openDatabaseFile(ctx context.Context, m *lab.Node, file string) (*storedDat
 // StoredRevision reads the revision of the database in a data directory that no member uses now. That
 // is quick. The log of a member that was killed may have more.
 func StoredRevision(ctx context.Context, m *lab.Node, dir string) (int64, error) {
-	d, err := openStoredDatabase(ctx, m, dir)
-	if err != nil {
-		return 0, err
-	}
-	return d.revision()
+	return SnapshotRevision(ctx, m, DatabasePath(dir))
 }
 
 // ExpectStored lets timeouts grow with the databases of members that can't be asked for their
 // status, see lab.Cluster.ExpectData. A database that can't be read adds no time.
 func ExpectStored(ctx context.Context, c *lab.Cluster, nodes ...*lab.Node) {
 	for _, m := range nodes {
-		if d, err := openStoredDatabase(ctx, m, m.Etcd.DataDir); err == nil {
+		if d, err := openStoredDatabase(ctx, m); err == nil {
 			c.ExpectData(d.size)
 		}
 	}

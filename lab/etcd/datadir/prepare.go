@@ -31,10 +31,10 @@ func PrepareSnapshot(file, to string, revision int64, resets ...etcd.Login) (siz
 			err = errors.Join(err, os.Remove(to))
 		}
 	}()
-	err = inWholeDatabase(file, func(tx *bbolt.Tx) (err error) {
-		size, err = copyPresent(tx, to, revision, resets)
+	err = inWholeDatabase(file, withKeys(func(keys *bbolt.Bucket) (err error) {
+		size, err = copyPresent(keys, to, revision, resets)
 		return err
-	})
+	}))
 	if err != nil {
 		return 0, err
 	}
@@ -55,8 +55,9 @@ var alarmBucket = []byte("alarm")
 
 // copyPresent copies a database without its history and its alarms, and returns the size of the
 // new one.
-func copyPresent(from *bbolt.Tx, to string, revision int64, resets []etcd.Login) (size int64, err error) {
-	present, last, err := markPresent(from)
+func copyPresent(keys *bbolt.Bucket, to string, revision int64, resets []etcd.Login) (size int64, err error) {
+	from := keys.Tx()
+	present, last, err := markPresent(keys)
 	if err != nil {
 		return 0, err
 	}
@@ -115,14 +116,9 @@ func copyPresent(from *bbolt.Tx, to string, revision int64, resets []etcd.Login)
 }
 
 // markPresent tells for each record of the bucket of keys, in order, whether it is the present value of its key.
-func markPresent(tx *bbolt.Tx) (present []bool, last int64, err error) {
-	b := tx.Bucket([]byte("key"))
-	if b == nil {
-		return nil, 0, errors.New("it has no key bucket")
-	}
-
+func markPresent(keys *bbolt.Bucket) (present []bool, last int64, err error) {
 	newest := map[string]int{}
-	err = b.ForEach(func(rev, record []byte) error {
+	err = keys.ForEach(func(rev, record []byte) error {
 		last = revisionOf(rev)
 		present = append(present, false)
 		key, _, _, ok := keyValue(record)

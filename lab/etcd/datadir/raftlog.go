@@ -326,32 +326,32 @@ func NameRequest(r *pb.InternalRaftRequest) string {
 }
 
 // changedKeys are the keys that a request may write or delete, without those of etcdrill.
-func changedKeys(r *pb.InternalRaftRequest) []string {
-	ops := []*pb.RequestOp{
-		{Request: &pb.RequestOp_RequestPut{RequestPut: r.Put}},
-		{Request: &pb.RequestOp_RequestDeleteRange{RequestDeleteRange: r.DeleteRange}},
-		{Request: &pb.RequestOp_RequestTxn{RequestTxn: r.Txn}},
-	}
-	var out []string
+func changedKeys(r *pb.InternalRaftRequest) (out []string) {
 	add := func(key []byte) {
 		if !bytes.HasPrefix(key, []byte(lab.OwnPrefix)) {
 			out = append(out, string(key))
 		}
 	}
-	for len(ops) > 0 {
-		op := ops[0]
-		ops = ops[1:]
-		if put := op.GetRequestPut(); put != nil {
-			add(put.Key)
-		}
-		if del := op.GetRequestDeleteRange(); del != nil {
-			add(del.Key)
-		}
-		if txn := op.GetRequestTxn(); txn != nil {
-			ops = append(append(ops, txn.Success...), txn.Failure...)
+	EachOp(r, func(p *pb.PutRequest) { add(p.Key) }, func(d *pb.DeleteRangeRequest) { add(d.Key) })
+	return out
+}
+
+// EachOp visits the puts and deletions of a request, in both branches of all transactions.
+func EachOp(r *pb.InternalRaftRequest, onPut func(*pb.PutRequest), onDelete func(*pb.DeleteRangeRequest)) {
+	ops := []*pb.RequestOp{
+		{Request: &pb.RequestOp_RequestPut{RequestPut: r.GetPut()}},
+		{Request: &pb.RequestOp_RequestDeleteRange{RequestDeleteRange: r.GetDeleteRange()}},
+		{Request: &pb.RequestOp_RequestTxn{RequestTxn: r.GetTxn()}},
+	}
+	for i := 0; i < len(ops); i++ {
+		if p := ops[i].GetRequestPut(); p != nil {
+			onPut(p)
+		} else if d := ops[i].GetRequestDeleteRange(); d != nil {
+			onDelete(d)
+		} else if t := ops[i].GetRequestTxn(); t != nil {
+			ops = append(append(ops, t.Success...), t.Failure...)
 		}
 	}
-	return out
 }
 
 // changeOf returns the membership change of a log entry, if it is one.

@@ -108,13 +108,10 @@ func ReadEntries(ctx context.Context, m *lab.Node, from uint64) ([]Entry, error)
 	return log.Tail, err
 }
 
-// ReadApplied reads from a member's database how much of its log was applied, and so is committed.
-// The WAL may say so only with the next entry. It returns 0 if the database can't be read.
-func ReadApplied(ctx context.Context, m *lab.Node) uint64 { return readApplied(ctx, m).Applied }
-
-// readApplied sets only Applied and Size, as far as the database can be read.
+// readApplied reads from a member's database how much of its log was applied, and so is committed. The WAL may say so only
+// with the next entry. It sets only Applied and Size, as far as the database can be read.
 func readApplied(ctx context.Context, m *lab.Node) (f DataFiles) {
-	if d, err := openStoredDatabase(ctx, m, m.Etcd.DataDir); err == nil {
+	if d, err := openStoredDatabase(ctx, m); err == nil {
 		f.Applied, _ = d.applied()
 		f.Size = d.size
 	}

@@ -69,7 +69,7 @@ func FindStoredHistory(ctx context.Context, c *lab.Cluster, stopped, running *la
 	if !l.parted && l.one {
 		rest = &OnlyCopy{}
 	}
-	err = rest.addEntries(ctx, stopped, ReadApplied(ctx, stopped)+1, log.Commit)
+	err = rest.addEntries(ctx, stopped, readApplied(ctx, stopped).Applied+1, log.Commit)
 	if rest != &l.only && rest.Count > 0 {
 		l.only.Unknown = fmt.Sprintf("%s has deleted the part of its log that would tell whether the last %s of %s were there", running.Name, rest, stopped.Name)
 	}
@@ -115,7 +115,7 @@ type lookup struct {
 const mostLookups = 10_000
 
 func (l *lookup) compare(ctx context.Context, c *lab.Cluster, stopped *lab.Node) error {
-	d, err := openStoredDatabase(ctx, stopped, stopped.Etcd.DataDir)
+	d, err := openStoredDatabase(ctx, stopped)
 	if err != nil {
 		return err
 	}
