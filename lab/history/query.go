@@ -39,17 +39,7 @@ type Report struct {
 }
 
 // Range is the revisions from From to To, both included.
-type Range struct {
-	From int64 `json:"from"`
-	To   int64 `json:"to"`
-}
-
-func (r Range) String() string {
-	if r.From == r.To {
-		return "revision " + lab.FormatCount(int(r.From))
-	}
-	return "revisions " + lab.FormatCount(int(r.From)) + " to " + lab.FormatCount(int(r.To))
-}
+type Range = salvage.Range
 
 // Change is one line of a Report. It has no value, because values may be secret.
 type Change struct {
@@ -179,9 +169,7 @@ func (r *Report) finish(t *Timeline, most int) {
 	for i, c := range r.Changes {
 		r.Changes[i].Time = t.TimeOf(c.Revision)
 	}
-	for _, gap := range t.Compacted {
-		r.Compacted = append(r.Compacted, Range(gap))
-	}
+	r.Compacted = append(r.Compacted, t.Compacted...)
 	r.Last = t.Last
 	r.Notes = append(r.Notes, t.Notes...)
 }

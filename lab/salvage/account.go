@@ -90,13 +90,10 @@ type Doubt struct {
 }
 
 func (d Doubt) String() string {
-	switch {
-	case d.From == 0:
+	if d.From == 0 {
 		return d.Why
-	case d.From == d.To:
-		return fmt.Sprintf("revision %s: %s", count(d.From), d.Why)
 	}
-	return fmt.Sprintf("revisions %s to %s: %s", count(d.From), count(d.To), d.Why)
+	return fmt.Sprintf("%s: %s", Range{d.From, d.To}, d.Why)
 }
 
 // Summary says what the snapshot has, and how far it can be trusted.

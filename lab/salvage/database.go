@@ -21,7 +21,17 @@ import (
 )
 
 // Range is the revisions from From to To, both included.
-type Range struct{ From, To int64 }
+type Range struct {
+	From int64 `json:"from"`
+	To   int64 `json:"to"`
+}
+
+func (r Range) String() string {
+	if r.From == r.To {
+		return "revision " + count(r.From)
+	}
+	return "revisions " + count(r.From) + " to " + count(r.To)
+}
 
 // endless is the end of a range that has none.
 const endless = math.MaxInt64

@@ -78,7 +78,7 @@ func (s *search) read(ctx context.Context, from history.Source) (err error) {
 	if last < s.copy.Now.Revision || s.copy.Apart { // an older snapshot alone
 		s.lastGap = history.Range{From: last + 1, To: max(last+1, s.copy.Now.Revision)}
 	} else if len(gaps) > 0 {
-		s.lastGap = history.Range(gaps[len(gaps)-1])
+		s.lastGap = gaps[len(gaps)-1]
 	}
 
 	for _, g := range s.current {
