@@ -2,7 +2,6 @@ package backup
 
 import (
 	"context"
-	"fmt"
 	"maps"
 	"slices"
 	"strings"
@@ -26,11 +25,6 @@ func diffLive(ctx context.Context, e *lab.Env, prefix string, saved etcd.Keys) (
 	}
 	ctx, stop := e.ShowProgress(ctx, up[0].Name, "compare the keys with the snapshot")
 	defer stop()
-	cli, err := etcd.Local(e.Cluster, up[0])
-	if err != nil {
-		return nil, err
-	}
-	defer func() { _ = cli.Close() }()
 	rest := slices.AppendSeq(make([]string, 0, len(saved)), maps.Keys(saved))
 	slices.Sort(rest)
 	add := func(what, key string, before int64) {
@@ -41,7 +35,7 @@ func diffLive(ctx context.Context, e *lab.Env, prefix string, saved etcd.Keys) (
 			out = append(out, Change{What: what, Key: key, Object: Object(key), Before: before, After: saved[key].Revision})
 		}
 	}
-	_, err = etcd.EachKey(ctx, cli, prefix, 0, func(kv *mvccpb.KeyValue) {
+	_, err = etcd.EachKeyOf(ctx, e.Cluster, up[0], prefix, 0, func(kv *mvccpb.KeyValue) {
 		for ; len(rest) > 0 && rest[0] < string(kv.Key); rest = rest[1:] {
 			add("added", rest[0], 0)
 		}
@@ -55,7 +49,7 @@ func diffLive(ctx context.Context, e *lab.Env, prefix string, saved etcd.Keys) (
 		rest = rest[1:]
 	})
 	if err != nil {
-		return nil, fmt.Errorf("keys of %s: %w", up[0].Name, err)
+		return nil, err
 	}
 	for _, key := range rest {
 		add("added", key, 0)

@@ -295,19 +295,12 @@ func RemoveMember(ctx context.Context, e *lab.Env, m *lab.Node, id uint64) error
 		return nil
 	}
 	// Send it to another member: the removed one stops, perhaps before it answers.
-	slices.SortStableFunc(up, func(a, b *lab.Node) int { return b2i(a == m) - b2i(b == m) })
+	up = putLast(up, func(n *lab.Node) bool { return n == m })
 	cause := retryWhileUnhealthy(ctx, e, up[0], m.Name, lab.Quorum(max(1, list.Voters()-1)), "member", "remove", listed.HexID())
 	return confirmChange(ctx, e, up[0], cause, func(l Membership) bool {
 		_, still := l.ByID(listed.ID)
 		return !still
 	})
-}
-
-func b2i(b bool) int {
-	if b {
-		return 1
-	}
-	return 0
 }
 
 // UpdateMember changes the peer URL of a member, which keeps its id.

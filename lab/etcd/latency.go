@@ -2,7 +2,6 @@ package etcd
 
 import (
 	"context"
-	"maps"
 	"math"
 	"slices"
 	"time"
@@ -23,22 +22,18 @@ func ReadLatencies(ctx context.Context, c *lab.Cluster, look []lab.Status) map[L
 	for _, s := range look {
 		names[s.ID] = s.Name
 	}
-	found := make([]map[Link]time.Duration, len(c.Nodes))
-	lab.Each(c.Nodes, func(i int, n *lab.Node) error {
-		page, err := metrics.Scrape(ctx, n, metrics.RoundTrip)
-		for id, latency := range findLatencies(page) {
-			if to := names[id]; to != "" {
-				if found[i] == nil {
-					found[i] = map[Link]time.Duration{}
-				}
-				found[i][Link{n.Name, to}] = latency
-			}
-		}
+	pages := make([]metrics.Page, len(c.Nodes))
+	_ = lab.Each(c.Nodes, func(i int, n *lab.Node) (err error) {
+		pages[i], err = metrics.Scrape(ctx, n, metrics.RoundTrip)
 		return err // a member that is down has measured nothing
 	})
 	out := map[Link]time.Duration{}
-	for _, f := range found {
-		maps.Copy(out, f)
+	for i, n := range c.Nodes {
+		for id, latency := range findLatencies(pages[i]) {
+			if to := names[id]; to != "" {
+				out[Link{n.Name, to}] = latency
+			}
+		}
 	}
 	return out
 }

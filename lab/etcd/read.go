@@ -67,19 +67,28 @@ const KeysPerPage = 500
 // ReadKeys reads all keys at a revision through one node. Revision 0 means the present
 // one. It returns the revision.
 func ReadKeys(ctx context.Context, c *lab.Cluster, m *lab.Node, revision int64) (Keys, int64, error) {
-	cli, err := Local(c, m)
-	if err != nil {
-		return nil, 0, err
-	}
-	defer cli.Close()
 	out := Keys{}
-	revision, err = EachKey(ctx, cli, "", revision, func(kv *mvccpb.KeyValue) {
+	revision, err := EachKeyOf(ctx, c, m, "", revision, func(kv *mvccpb.KeyValue) {
 		out[string(kv.Key)] = Value{Revision: kv.ModRevision, Sum: Sum(kv.Value)}
 	})
 	if err != nil {
-		return nil, 0, fmt.Errorf("keys of %s: %w", m.Name, err)
+		return nil, 0, err
 	}
 	return out, revision, nil
+}
+
+// EachKeyOf is EachKey through one node.
+func EachKeyOf(ctx context.Context, c *lab.Cluster, m *lab.Node, prefix string, revision int64, do func(*mvccpb.KeyValue),
+	options ...clientv3.OpOption) (int64, error) {
+	cli, err := Local(c, m)
+	if err != nil {
+		return 0, err
+	}
+	defer func() { _ = cli.Close() }() // only read
+	if revision, err = EachKey(ctx, cli, prefix, revision, do, options...); err != nil {
+		return 0, fmt.Errorf("keys of %s: %w", m.Name, err)
+	}
+	return revision, nil
 }
 
 // EachKey calls a function with each key that begins with a prefix, in order, and returns the

@@ -63,34 +63,29 @@ func FindAnswering(ctx context.Context, e *lab.Env) ([]*lab.Node, error) {
 
 // ListAnswering is FindAnswering for a status that was read before.
 func ListAnswering(c *lab.Cluster, look []lab.Status) ([]*lab.Node, error) {
-	rank := map[string]int{"leader": 0, "follower": 1, "none": 2}
-	type candidate struct {
-		node *lab.Node
-		rank int
-	}
-	var up []candidate
-	for i, s := range look {
-		if r, votes := rank[s.Role]; s.Up && !s.Absent && votes {
-			up = append(up, candidate{c.Nodes[i], r})
+	var up []*lab.Node
+	for _, role := range []string{"leader", "follower", "none"} {
+		for i, s := range look {
+			if s.Up && !s.Absent && s.Role == role {
+				up = append(up, c.Nodes[i])
+			}
 		}
 	}
 	if len(up) == 0 {
 		return nil, fmt.Errorf("no voting member answers: %s", firstError(look))
 	}
-	slices.SortStableFunc(up, func(a, b candidate) int { return a.rank - b.rank })
-	var out []*lab.Node
-	for _, u := range up {
-		out = append(out, u.node)
-	}
-	return out, nil
+	return up, nil
 }
 
 // PutLeaderLast orders nodes for work that stops each of them for a moment.
 func PutLeaderLast(nodes []*lab.Node, look []lab.Status) []*lab.Node {
 	leader, _ := lab.FindLeader(look)
-	isLeader := func(n *lab.Node) bool { return n.Name == leader.Name }
-	out := slices.DeleteFunc(slices.Clone(nodes), isLeader)
-	if at := slices.IndexFunc(nodes, isLeader); at >= 0 {
+	return putLast(nodes, func(n *lab.Node) bool { return n.Name == leader.Name })
+}
+
+func putLast(nodes []*lab.Node, isLast func(*lab.Node) bool) []*lab.Node {
+	out := slices.DeleteFunc(slices.Clone(nodes), isLast)
+	if at := slices.IndexFunc(nodes, isLast); at >= 0 {
 		out = append(out, nodes[at])
 	}
 	return out

@@ -38,18 +38,13 @@ func checkRoomToHash(ctx context.Context, kv pb.KVClient, m *lab.Node) error {
 
 // hashKeysAt stands in for HashAt. It reads the member's own keys page by page, so it doesn't cover their older values.
 func hashKeysAt(ctx context.Context, c *lab.Cluster, m *lab.Node, revision int64) (Hash, error) {
-	cli, err := Local(c, m)
-	if err != nil {
-		return Hash{}, err
-	}
-	defer func() { _ = cli.Close() }()
 
 	sum := xxhash.New()
 	add := func(kv *mvccpb.KeyValue) {
 		_, _ = fmt.Fprintln(sum, Sum(kv.Key), Sum(kv.Value), kv.CreateRevision, kv.ModRevision, kv.Version, kv.Lease)
 	}
-	if _, err := EachKey(ctx, cli, "", revision, add, clientv3.WithSerializable()); err != nil {
-		return Hash{}, fmt.Errorf("keys of %s: %w", m.Name, err)
+	if _, err := EachKeyOf(ctx, c, m, "", revision, add, clientv3.WithSerializable()); err != nil {
+		return Hash{}, err
 	}
 	return Hash{Node: m, Hash: uint32(sum.Sum64()), Revision: revision, OfKeys: true}, nil
 }

@@ -45,14 +45,10 @@ type PrefixSize struct {
 // FindLargestPrefixes reads all keys through one node and returns at most n prefixes, the largest
 // first. Its memory does not grow with the number of keys.
 func FindLargestPrefixes(ctx context.Context, c *lab.Cluster, m *lab.Node, n int) ([]PrefixSize, error) {
-	cli, err := Local(c, m)
-	if err != nil {
-		return nil, err
-	}
-	defer func() { _ = cli.Close() }() // only read
 	r := prefixRanking{limit: n}
-	if _, err := EachKey(ctx, cli, "", 0, func(kv *mvccpb.KeyValue) { r.add(string(kv.Key), int64(len(kv.Key)+len(kv.Value))) }); err != nil {
-		return nil, fmt.Errorf("keys of %s: %w", m.Name, err)
+	add := func(kv *mvccpb.KeyValue) { r.add(string(kv.Key), int64(len(kv.Key)+len(kv.Value))) }
+	if _, err := EachKeyOf(ctx, c, m, "", 0, add); err != nil {
+		return nil, err
 	}
 	return r.finish(), nil
 }

@@ -1,6 +1,7 @@
 package settings
 
 import (
+	"cmp"
 	"fmt"
 	"maps"
 	"net"
@@ -117,7 +118,7 @@ func NewStart(model Start, name, addr, dataDir, issuer string) Start {
 			all[key] = path.Join(issuer, file)
 		}
 	}
-	clients, peers := model.schemes()
+	clients, peers := schemeOf(model.ClientURLs), schemeOf(model.PeerURLs)
 	all["advertise-client-urls"] = clients + "://" + net.JoinHostPort(addr, usualClientPort)
 	all["listen-client-urls"] = all["advertise-client-urls"] + "," + clients + "://" + net.JoinHostPort("127.0.0.1", usualClientPort)
 	all["initial-advertise-peer-urls"] = peers + "://" + net.JoinHostPort(addr, usualPeerPort)
@@ -160,20 +161,12 @@ func (s Start) ListenAt(advertised, own string) Start {
 	return s
 }
 
-// schemes are those of the URLs for clients and for peers.
-func (s Start) schemes() (clients, peers string) {
-	clients, peers = "http", "http"
-	for _, x := range []struct {
-		urls []string
-		to   *string
-	}{{s.ClientURLs, &clients}, {s.PeerURLs, &peers}} {
-		for _, u := range x.urls {
-			if strings.HasPrefix(u, "https:") {
-				*x.to = "https"
-			}
-		}
+// schemeOf is https if one of the URLs has that scheme.
+func schemeOf(urls []string) string {
+	if slices.ContainsFunc(urls, func(u string) bool { return strings.HasPrefix(u, "https:") }) {
+		return "https"
 	}
-	return clients, peers
+	return "http"
 }
 
 // IssuedPair is a certificate that a new member needs.
@@ -201,10 +194,7 @@ func ListPairs(model, s Start) []IssuedPair {
 			Hostname: firstName(model.All[clientSection+"allowed-hostname"])})
 	}
 	if cert := s.All[peerSection+"cert-file"]; cert != "" {
-		ca := model.All[peerSection+"trusted-ca-file"]
-		if ca == "" {
-			ca = model.CA
-		}
+		ca := cmp.Or(model.All[peerSection+"trusted-ca-file"], model.CA)
 		out = append(out, IssuedPair{Cert: cert, Key: s.All[peerSection+"key-file"], CA: path.Join(path.Dir(cert), pki.PeerTrustFile), Issuer: ca,
 			CommonName: firstName(model.All[peerSection+"allowed-cn"]), Hostname: firstName(model.All[peerSection+"allowed-hostname"])})
 	}
