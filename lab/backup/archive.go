@@ -186,9 +186,6 @@ func (i *Import) Do(ctx context.Context, e *lab.Env, file string) (name string, 
 	if err != nil {
 		return "", err
 	}
-	if c, ok := r.(io.Closer); ok {
-		defer c.Close()
-	}
 	if u.dir, err = TempDir(store.scratch()); err != nil {
 		return "", err
 	}

@@ -57,7 +57,7 @@ func boot(ctx context.Context, e *lab.Env, m *lab.Node, file, name string, expec
 	if err != nil {
 		return nil, err
 	}
-	t := throwaway{e: e, m: m, dir: dir, token: settings.NewToken()}
+	t := throwaway{e: e, m: m, dir: dir, addr: port, token: settings.NewToken()}
 	t.node = &lab.Node{Name: "throwaway on " + m.Name, Host: m.Host, Etcd: lab.Etcd{LocalURL: "http://" + port}}
 	if m.Etcd.PKI != "" {
 		t.node.Etcd.LocalURL = "https://" + port
@@ -120,6 +120,7 @@ type throwaway struct {
 	m     *lab.Node // it uses the host, tools and certificates of this node
 	node  *lab.Node // the throwaway member
 	dir   string
+	addr  string // where it listens
 	token string
 }
 
@@ -187,18 +188,12 @@ func (t throwaway) verifyCounts(ctx context.Context, name string, s *Snapshot) e
 func (t throwaway) gone(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, 10*time.Second)
 	defer cancel()
-	addr := address(t.node.Etcd.LocalURL)
 	return lab.Until(ctx, "the throwaway member to be gone", func(ctx context.Context) error {
-		if open, err := lab.IsListening(ctx, t.m.Host, addr); !open {
+		if open, err := lab.IsListening(ctx, t.m.Host, t.addr); !open {
 			return err
 		}
-		return fmt.Errorf("%s: something is still listening on %s", t.m.Name, addr)
+		return fmt.Errorf("%s: something is still listening on %s", t.m.Name, t.addr)
 	})
-}
-
-func address(url string) string {
-	_, addr, _ := strings.Cut(url, "://")
-	return addr
 }
 
 // freePort finds a free port on a host's loopback, below those of local labs, whose members

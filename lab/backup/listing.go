@@ -95,12 +95,7 @@ func (l *Listing) save(name string, r io.Reader) (err error) {
 	if l.temp, err = TempDir(os.TempDir()); err != nil {
 		return err
 	}
-	out, err := os.OpenFile(filepath.Join(l.temp, path.Base(name)), os.O_CREATE|os.O_EXCL|os.O_WRONLY, 0o600)
-	if err != nil {
-		return err
-	}
-	_, err = io.Copy(out, r)
-	if err = errors.Join(err, out.Close()); err == nil {
+	if err = lab.ReplaceFile(filepath.Join(l.temp, path.Base(name)), 0o600, r, false); err == nil {
 		l.last = name
 	}
 	return err

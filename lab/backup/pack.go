@@ -48,18 +48,12 @@ func (p Packing) Ext() (ext string) {
 
 // pack makes a packed copy of a file in a directory, as fill does.
 func (p Packing) pack(file, dir string) (string, error) {
-	in, err := os.Open(file)
-	if err != nil {
-		return "", err
-	}
-	defer in.Close()
 	packed, err := fill(dir, func(out *os.File) error {
 		w, seal, err := p.Writer(out)
 		if err != nil {
 			return err
 		}
-		_, err = io.Copy(w, in)
-		return errors.Join(err, seal(), out.Sync())
+		return errors.Join(copyFile(w, file), seal(), out.Sync())
 	})
 	if err != nil {
 		err = fmt.Errorf("packing a snapshot: %w", err)
@@ -117,11 +111,8 @@ func Unpacked(kind, name string, r io.Reader, identity string) (io.Reader, error
 		return z, nil
 	}
 	if strings.HasSuffix(name, zstdExt) {
-		z, err := zstd.NewReader(r, zstd.WithDecoderConcurrency(1), zstd.WithDecoderMaxWindow(64<<20))
-		if err != nil {
-			return nil, err
-		}
-		return z.IOReadCloser(), nil
+		// It starts no goroutines, so nothing has to be closed.
+		return zstd.NewReader(r, zstd.WithDecoderConcurrency(1), zstd.WithDecoderMaxWindow(64<<20))
 	}
 	return r, nil
 }

@@ -2,8 +2,6 @@ package backup
 
 import (
 	"context"
-	"errors"
-	"io/fs"
 	"maps"
 	"path"
 	"slices"
@@ -83,14 +81,13 @@ func (h *Host) readSetup(ctx context.Context, m *lab.Node, withFiles bool) error
 		if h.File(file) != nil {
 			continue
 		}
-		data, err := lab.ReadFile(ctx, m.Host, file)
-		if errors.Is(err, fs.ErrNotExist) {
-			continue
-		}
-		if err != nil {
+		f := File{Path: file, Kind: PKI, Kube: slices.Contains(ofKube, file)}
+		if err := f.read(ctx)(m.Host); err != nil {
 			return err
 		}
-		h.Setup.Files = append(h.Setup.Files, File{Path: file, Kind: PKI, Kube: slices.Contains(ofKube, file), Size: int64(len(data)), SHA256: checksum(data), plain: data})
+		if f.SHA256 != "" {
+			h.Setup.Files = append(h.Setup.Files, f)
+		}
 	}
 	return nil
 }

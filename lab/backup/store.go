@@ -1,7 +1,6 @@
 package backup
 
 import (
-	"bytes"
 	"cmp"
 	"context"
 	"errors"
@@ -257,7 +256,7 @@ func (s Store) add(ctx context.Context, b *Backup, parts ...part) (string, error
 // matches fs.ErrExist.
 func (s Store) addAs(ctx context.Context, name string, index []byte, parts []part) (err error) {
 	beside, err := fill(s.scratch(), func(f *os.File) error {
-		_, err := io.Copy(f, bytes.NewReader(index))
+		_, err := f.Write(index)
 		return errors.Join(err, f.Sync())
 	})
 	if err != nil {
@@ -340,9 +339,6 @@ func (e Entry) Open(ctx context.Context, identity string) (file string, done fun
 	r, err := Unpacked("snapshot", name, in, identity)
 	if err != nil {
 		return "", nil, err
-	}
-	if c, ok := r.(io.Closer); ok {
-		defer c.Close()
 	}
 	file, err = fill(e.store.scratch(), func(out *os.File) error {
 		_, err := io.Copy(io.MultiWriter(out, lab.CountBytes(ctx, 0)), r)

@@ -2,9 +2,7 @@ package backup
 
 import (
 	"context"
-	"errors"
 	"fmt"
-	"io"
 	"os"
 	"slices"
 	"time"
@@ -33,14 +31,7 @@ func streamSurvivor(ctx context.Context, e *lab.Env, m *lab.Node, to *Snapshot, 
 // replaySurvivorHere is copySurvivor for a host that has no memory for a second etcd.
 func replaySurvivorHere(ctx context.Context, e *lab.Env, m *lab.Node, to *Snapshot, dir string, limit time.Duration) (string, error) {
 	file, err := fill(dir, func(f *os.File) error {
-		return datadir.WithSurvivor(ctx, e, m, limit, func(saved string) error {
-			from, err := os.Open(saved)
-			if err != nil {
-				return err
-			}
-			_, err = io.Copy(f, from)
-			return errors.Join(err, from.Close())
-		})
+		return datadir.WithSurvivor(ctx, e, m, limit, func(saved string) error { return copyFile(f, saved) })
 	})
 	if err != nil {
 		return "", err

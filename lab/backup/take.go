@@ -3,9 +3,7 @@ package backup
 import (
 	"cmp"
 	"context"
-	"crypto/sha256"
 	"crypto/x509"
-	"encoding/hex"
 	"encoding/pem"
 	"errors"
 	"fmt"
@@ -351,8 +349,7 @@ func fingerprints(c *lab.Cluster) ([]string, error) {
 			return out, nil
 		}
 		if _, err := x509.ParseCertificate(block.Bytes); err == nil {
-			sum := sha256.Sum256(block.Bytes)
-			out = append(out, hex.EncodeToString(sum[:]))
+			out = append(out, checksum(block.Bytes))
 		}
 	}
 }

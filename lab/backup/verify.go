@@ -315,10 +315,7 @@ func (b *Backup) verifyPart(name string, h *Host) error {
 		if got := fmt.Sprint(c.Get("name")); got != cmp.Or(h.Known, h.Name) {
 			return refuse("the configuration of host %s has the name %s", h.Name, got)
 		}
-		want := b.Token
-		if h.Token != "" {
-			want = h.Token
-		}
+		want := cmp.Or(h.Token, b.Token)
 		if got := fmt.Sprint(c.Get("initial-cluster-token")); h.Role != "" && got != want {
 			return refuse("the configuration of host %s belongs to another backup: it has the token %s, expected %s", h.Name, got, want)
 		}
