@@ -5,15 +5,13 @@ import (
 	"encoding/binary"
 	"fmt"
 	"maps"
-	"os"
 	"path/filepath"
 	"slices"
 	"strings"
 	"testing"
 	"time"
 
-	"go.etcd.io/bbolt"
-	"google.golang.org/protobuf/encoding/protowire"
+	"go.etcd.io/etcd/server/v3/lease/leasepb"
 
 	"github.com/etcdrill/etcdrill/fixtures/testenv"
 	"github.com/etcdrill/etcdrill/lab/etcd"
@@ -25,64 +23,25 @@ import (
 type write struct{ key, value string }
 
 // database makes a file as etcd writes it, of changes from revision 2 on.
-func database(t testing.TB, writes []write, meta map[string]string) string {
+func database(t testing.TB, writes []write, meta datadir.Bucket) string {
 	t.Helper()
 	file := filepath.Join(t.TempDir(), "db")
-	testenv.UpdateDatabase(t, file, func(tx *bbolt.Tx) error {
-		keys, err := tx.CreateBucket([]byte("key"))
-		if err != nil {
-			return err
-		}
-		keys.FillPercent = 0.9
-		for i, w := range writes {
-			rev := append(binary.BigEndian.AppendUint64(nil, uint64(i+2)), '_')
-			rev = binary.BigEndian.AppendUint64(rev, 0)
-			record := protowire.AppendBytes(protowire.AppendTag(nil, 1, protowire.BytesType), []byte(w.key))
-			switch {
-			case w.key == "":
-				record = nil
-			case w.value == "":
-				rev = append(rev, 't')
-			default:
-				record = protowire.AppendVarint(protowire.AppendTag(record, 3, protowire.VarintType), uint64(i+2))
-				record = protowire.AppendBytes(protowire.AppendTag(record, 5, protowire.BytesType), []byte(w.value))
-				record = protowire.AppendVarint(protowire.AppendTag(record, 6, protowire.VarintType), 77)
-			}
-			if err := keys.Put(rev, record); err != nil {
-				return err
-			}
-		}
-		b, err := tx.CreateBucket([]byte("lease"))
-		if err != nil {
-			return err
-		}
-		granted := protowire.AppendVarint(protowire.AppendTag(nil, 1, protowire.VarintType), 77)
-		granted = protowire.AppendVarint(protowire.AppendTag(granted, 2, protowire.VarintType), 30)
-		if err := b.Put(binary.BigEndian.AppendUint64(nil, 77), granted); err != nil {
-			return err
-		}
-		b, err = tx.CreateBucket([]byte("meta"))
-		if err != nil {
-			return err
-		}
-		for k, v := range meta {
-			if err := b.Put([]byte(k), []byte(v)); err != nil {
-				return err
-			}
-		}
-		b, err = tx.CreateBucket([]byte("members"))
-		if err != nil {
-			return err
-		}
-		return b.Put([]byte("2a"), []byte(`{"id":42,"peerURLs":["http://10.0.0.21:2380"],"name":"m1"}`))
+	keys := datadir.Bucket{}
+	for i, w := range writes {
+		keys.AddChange(t, i+2, w.key, w.value, 77)
+	}
+	datadir.WriteBuckets(t, file, map[string]datadir.Bucket{
+		"key":     keys,
+		"lease":   {string(binary.BigEndian.AppendUint64(nil, 77)): datadir.Marshal(t, &leasepb.Lease{ID: 77, TTL: 30})},
+		"meta":    meta,
+		"members": {"2a": []byte(`{"id":42,"peerURLs":["http://10.0.0.21:2380"],"name":"m1"}`)},
 	})
 	return file
 }
 
 func TestReadDatabase(t *testing.T) {
-	compacted := string(binary.BigEndian.AppendUint64(nil, 3)) + "_\x00\x00\x00\x00\x00\x00\x00\x00"
 	file := database(t, []write{{"a", "1"}, {"b", "1"}, {"a", "2"}, {"b", ""}, {"c", "1"}, {"c", ""}, {"c", "9"}, {}},
-		map[string]string{"finishedCompactRev": compacted, "storageVersion": "3.7.0"})
+		datadir.Bucket{"finishedCompactRev": datadir.EncodeRevision(3), "storageVersion": []byte("3.7.0")})
 	if err := datadir.CheckPages(file); err != nil {
 		t.Error(err)
 	}
@@ -106,15 +65,12 @@ func TestReadDatabase(t *testing.T) {
 		t.Errorf("%+v, %v", recs, err)
 	}
 	// Pages that make no sense are told of, and end nobody's process.
-	torn := filepath.Join(t.TempDir(), "torn")
 	hit := 0
 	for _, page := range []int{2, 3, 4, 5, 6} {
 		if (page+1)*4096 > len(data) {
 			break
 		}
-		if err := os.WriteFile(torn, append(append(append([]byte(nil), data[:page*4096]...), bytes.Repeat([]byte{0xff}, 4096)...), data[(page+1)*4096:]...), 0o600); err != nil {
-			t.Fatal(err)
-		}
+		torn := testenv.TempFile(t, "torn", slices.Concat(data[:page*4096], bytes.Repeat([]byte{0xff}, 4096), data[(page+1)*4096:]))
 		if _, err := datadir.ReadDatabase(torn); err == nil {
 			continue // nothing is on that page any more
 		}
@@ -142,15 +98,12 @@ func TestReadDatabase(t *testing.T) {
 		t.Error("a value of a key that never was")
 	}
 
-	bad := filepath.Join(t.TempDir(), "bad")
 	for _, damage := range []func([]byte) []byte{
 		func(d []byte) []byte { return nil },
 		func(d []byte) []byte { return []byte(strings.Repeat("no database", 9000)) },
 		func(d []byte) []byte { copy(d[4*4096:], strings.Repeat("x", 4096)); return d },
 	} {
-		if err := os.WriteFile(bad, damage(append([]byte(nil), data...)), 0o600); err != nil {
-			t.Fatal(err)
-		}
+		bad := testenv.TempFile(t, "bad", damage(bytes.Clone(data)))
 		if _, err := datadir.ReadDatabase(bad); err == nil {
 			if err := datadir.CheckPages(bad); err == nil {
 				t.Error("anything goes for a database")
@@ -206,7 +159,7 @@ func BenchmarkReadDatabase(b *testing.B) {
 // Before 3.5.15 a compaction at a deletion removes it. The store is no younger
 // for that, and etcdutl still counts from the last change that is there.
 func TestRevisionAfterCompactedDeletion(t *testing.T) {
-	file := database(t, []write{{"a", "1"}}, map[string]string{"finishedCompactRev": string(binary.BigEndian.AppendUint64(nil, 7))})
+	file := database(t, []write{{"a", "1"}}, datadir.Bucket{"finishedCompactRev": binary.BigEndian.AppendUint64(nil, 7)})
 	d, err := datadir.ReadDatabase(file)
 	if err != nil || d.Revision != 7 || d.Last != 2 {
 		t.Errorf("%+v, %v, want revision 7, the last change at 2", d, err)

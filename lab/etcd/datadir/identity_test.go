@@ -10,7 +10,6 @@ import (
 	"go.etcd.io/etcd/server/v3/storage/wal"
 	"go.etcd.io/etcd/server/v3/storage/wal/walpb"
 	"go.etcd.io/raft/v3/raftpb"
-	"google.golang.org/protobuf/proto"
 
 	"github.com/etcdrill/etcdrill/lab/etcd/settings"
 )
@@ -47,6 +46,11 @@ func TestWALIdentity(t *testing.T) {
 			t.Errorf("%s: %v, %v, want %v", name, got, err, ids[name])
 		}
 	}
+	// A cluster that begins knows its voters from the first entries of its log.
+	want := slices.Sorted(slices.Values([]uint64{number(ids["m1"]), number(ids["m2"])}))
+	if log, ok, err := readLog(logs["m1"]); err != nil || !ok || !slices.Equal(log.Voters, want) {
+		t.Errorf("%v, %v, %v, want the voters %v", log, ok, err, want)
+	}
 	other := j
 	other.Token = "u"
 	if o, err := Identities(other); err != nil || o["m1"].Cluster == ids["m1"].Cluster || o["m1"].Member == ids["m1"].Member {
@@ -72,15 +76,9 @@ func readLog(files ...[]byte) (Log, bool, error) {
 
 func TestReadLog(t *testing.T) {
 	var w journal
-	entry := func(term, index uint64) {
-		w.add(wal.EntryType, &raftpb.Entry{Type: raftpb.EntryNormal.Enum(), Term: new(term), Index: new(index), Data: []byte("x")})
-	}
+	entry := func(term, index uint64) { w.addEntry(term, index, raftpb.EntryNormal, []byte("x")) }
 	change := func(term, index uint64, kind raftpb.ConfChangeType, id uint64) {
-		data, err := proto.Marshal(&raftpb.ConfChange{Type: kind.Enum(), NodeId: new(id)})
-		if err != nil {
-			t.Fatal(err)
-		}
-		w.add(wal.EntryType, &raftpb.Entry{Type: raftpb.EntryConfChange.Enum(), Term: new(term), Index: new(index), Data: data})
+		w.addEntry(term, index, raftpb.EntryConfChange, encodeChange(t, kind, id))
 	}
 	committed := func(term, index uint64) {
 		w.add(wal.StateType, &raftpb.HardState{Term: new(term), Vote: new(uint64(0)), Commit: new(index)})
@@ -136,16 +134,11 @@ func TestReadLog(t *testing.T) {
 // not overruled.
 func TestReadOldLog(t *testing.T) {
 	var w journal
-	entry := func(term, index uint64, data []byte) {
-		w.add(wal.EntryType, &raftpb.Entry{Type: raftpb.EntryNormal.Enum(), Term: new(term), Index: new(index), Data: data})
-	}
+	entry := func(term, index uint64, data []byte) { w.addEntry(term, index, raftpb.EntryNormal, data) }
 	snapshot := func(index uint64) {
 		w.add(wal.SnapshotType, &walpb.Snapshot{Index: new(index), Term: new(uint64(2)), ConfState: &raftpb.ConfState{Voters: []uint64{1}}})
 	}
-	now, err := proto.Marshal(&pb.InternalRaftRequest{ID: 7, Put: &pb.PutRequest{Key: []byte("k"), Value: []byte("v")}})
-	if err != nil {
-		t.Fatal(err)
-	}
+	now := Marshal(t, &pb.InternalRaftRequest{ID: 7, Put: &pb.PutRequest{Key: []byte("k"), Value: []byte("v")}})
 	old := []byte("\x08\x01\x12\x03PUT\x1a\x08/0/ident") // a request of the old interface: id, method, path
 	wants := func(what string, want uint64) {
 		t.Helper()
@@ -170,23 +163,6 @@ func TestReadOldLog(t *testing.T) {
 	wants("behind a snapshot", 0)
 	entry(3, 6, old)
 	wants("and one more", 6)
-}
-
-// A cluster that begins knows its voters from the first entries of its log.
-func TestReadYoungLog(t *testing.T) {
-	j := settings.Join{Cluster: map[string]string{"m1": "http://192.0.2.1:2380", "m2": "http://192.0.2.2:2380"}, Token: "t", State: settings.StateNew}
-	logs, err := SeedWAL(j)
-	if err != nil {
-		t.Fatal(err)
-	}
-	ids, err := Identities(j)
-	if err != nil {
-		t.Fatal(err)
-	}
-	want := slices.Sorted(slices.Values([]uint64{number(ids["m1"]), number(ids["m2"])}))
-	if log, ok, err := readLog(logs["m1"]); err != nil || !ok || !slices.Equal(log.Voters, want) {
-		t.Errorf("%v, %v, %v, want the voters %v", log, ok, err, want)
-	}
 }
 
 func TestOrderWAL(t *testing.T) {

@@ -2,23 +2,17 @@ package datadir
 
 import (
 	"context"
-	"encoding/binary"
-	"errors"
 	"fmt"
-	"os"
-	"path/filepath"
 	"slices"
 	"strings"
 	"testing"
 
-	"go.etcd.io/bbolt"
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 	"go.etcd.io/etcd/api/v3/mvccpb"
 	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
 	clientv3 "go.etcd.io/etcd/client/v3"
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/test/bufconn"
-	"google.golang.org/protobuf/proto"
 
 	"github.com/etcdrill/etcdrill/fixtures/testenv"
 	"github.com/etcdrill/etcdrill/lab"
@@ -91,23 +85,12 @@ func (s *store) serve(t *testing.T, name string) *lab.Node {
 // write writes the store as a database into the data directory of a node.
 func (s *store) write(t *testing.T, m *lab.Node) {
 	t.Helper()
-	dir := filepath.Join(m.Etcd.DataDir, "member", "snap")
-	if err := os.MkdirAll(dir, 0o700); err != nil {
-		t.Fatal(err)
+	keys := Bucket{}
+	for i, c := range s.changes {
+		key, value, _ := strings.Cut(c, "=")
+		keys.AddChange(t, i+2, key, value, 0)
 	}
-	testenv.UpdateDatabase(t, filepath.Join(dir, "db"), func(tx *bbolt.Tx) error {
-		b, err := tx.CreateBucket([]byte("key"))
-		for i, c := range s.changes {
-			key, value, put := strings.Cut(c, "=")
-			rev := append(binary.BigEndian.AppendUint64(nil, uint64(i+2)), "_\x00\x00\x00\x00\x00\x00\x00\x00"...)
-			if !put {
-				rev = append(rev, 't')
-			}
-			record, merr := proto.Marshal(&mvccpb.KeyValue{Key: []byte(key), Value: []byte(value), ModRevision: int64(i) + 2})
-			err = errors.Join(err, merr, b.Put(rev, record))
-		}
-		return err
-	})
+	WriteBuckets(t, DatabasePath(m.Etcd.DataDir), map[string]Bucket{"key": keys})
 }
 
 // What only one member has is history. Other bytes at the same revision are damage.

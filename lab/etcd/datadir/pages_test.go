@@ -18,33 +18,14 @@ import (
 func TestStoredDatabase(t *testing.T) {
 	t.Parallel()
 	file := filepath.Join(t.TempDir(), "db")
-	db, err := bbolt.Open(file, 0o600, nil)
-	if err != nil {
-		t.Fatal(err)
-	}
 	const many = 3000
 	for round := range 3 { // each leaves older pages
-		err := db.Update(func(tx *bbolt.Tx) error {
-			keys, err := tx.CreateBucketIfNotExists([]byte("key"))
-			if err != nil {
-				return err
-			}
-			for i := range many {
-				rev := make([]byte, 17)
-				binary.BigEndian.PutUint64(rev, uint64(i+2))
-				if err := keys.Put(rev, fmt.Appendf(nil, "%d/%d/%s", round, i, bytes.Repeat([]byte("x"), i%50*i%9000))); err != nil {
-					return err
-				}
-			}
-			meta, err := tx.CreateBucketIfNotExists([]byte("meta"))
-			if err != nil {
-				return err
-			}
-			return meta.Put([]byte("consistent_index"), binary.BigEndian.AppendUint64(nil, uint64(100+round)))
-		})
-		if err != nil {
-			t.Fatal(err)
+		keys := Bucket{}
+		for i := range many {
+			keys[string(EncodeRevision(i+2))] = fmt.Appendf(nil, "%d/%d/%s", round, i, bytes.Repeat([]byte("x"), i%50*i%9000))
 		}
+		index := binary.BigEndian.AppendUint64(nil, uint64(100+round))
+		WriteBuckets(t, file, map[string]Bucket{"key": keys, "meta": {"consistent_index": index}})
 	}
 	data := testenv.ReadFile(t, file)
 	reads := 0
@@ -64,7 +45,7 @@ func TestStoredDatabase(t *testing.T) {
 	if reads > 12 {
 		t.Errorf("%d reads for the last revision and the index", reads)
 	}
-	err = db.View(func(tx *bbolt.Tx) error {
+	err = inDatabase(file, func(tx *bbolt.Tx) error {
 		c := tx.Bucket([]byte("key")).Cursor()
 		key, value := c.Last()
 		err := d.backwards("key", func(k, v []byte) bool {
@@ -80,7 +61,7 @@ func TestStoredDatabase(t *testing.T) {
 		}
 		return err
 	})
-	if err := errors.Join(err, db.Close()); err != nil {
+	if err != nil {
 		t.Error(err)
 	}
 	if err := d.backwards("none", func(_, _ []byte) bool { t.Error("a bucket that isn't there"); return false }); err != nil {

@@ -8,46 +8,22 @@ import (
 	"strings"
 	"testing"
 
-	"go.etcd.io/bbolt"
 	"go.etcd.io/etcd/api/v3/authpb"
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 	"golang.org/x/crypto/bcrypt"
-	"google.golang.org/protobuf/proto"
 
-	"github.com/etcdrill/etcdrill/fixtures/testenv"
 	"github.com/etcdrill/etcdrill/lab"
 	"github.com/etcdrill/etcdrill/lab/etcd"
 	"github.com/etcdrill/etcdrill/lab/etcd/datadir"
 )
-
-// store puts a record into a bucket of a database.
-func store(t *testing.T, file, bucket string, key, value []byte) {
-	t.Helper()
-	testenv.UpdateDatabase(t, file, func(tx *bbolt.Tx) error {
-		b, err := tx.CreateBucketIfNotExists([]byte(bucket))
-		if err != nil {
-			return err
-		}
-		return b.Put(key, value)
-	})
-}
-
-// marshal is proto.Marshal.
-func marshal(t *testing.T, m proto.Message) []byte {
-	t.Helper()
-	data, err := proto.Marshal(m)
-	if err != nil {
-		t.Fatal(err)
-	}
-	return data
-}
 
 // The snapshot that is restored has the same keys, leases and users. It has no history and no alarms,
 // and all its revisions are above those that clients know.
 func TestPrepareSnapshot(t *testing.T) {
 	large := strings.Repeat("x", 1<<20)
 	file := database(t, []write{{"a", large}, {"b", "1"}, {"a", large + "2"}, {"b", ""}, {"c", "1"}, {"c", ""}, {"a", "3"}, {"c", "9"}, {}}, nil)
-	store(t, file, "alarm", marshal(t, &pb.AlarmMember{MemberID: 42, Alarm: pb.AlarmType_NOSPACE}), nil)
+	alarm := datadir.Marshal(t, &pb.AlarmMember{MemberID: 42, Alarm: pb.AlarmType_NOSPACE})
+	datadir.WriteBuckets(t, file, map[string]datadir.Bucket{"alarm": {string(alarm): nil}})
 	before, err := datadir.ReadDatabase(file)
 	if err != nil {
 		t.Fatal(err)
@@ -95,10 +71,11 @@ func TestUsers(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+	users := datadir.Bucket{}
 	for name, roles := range map[string][]string{"root": {"root"}, "guest": nil} {
-		store(t, file, "authUsers", []byte(name), marshal(t, &authpb.User{Name: []byte(name), Password: hash, Roles: roles}))
+		users[name] = datadir.Marshal(t, &authpb.User{Name: []byte(name), Password: hash, Roles: roles})
 	}
-	store(t, file, "auth", []byte("authEnabled"), []byte{1})
+	datadir.WriteBuckets(t, file, map[string]datadir.Bucket{"authUsers": users, "auth": {"authEnabled": {1}}})
 	d, err := datadir.ReadDatabase(file)
 	if err != nil || !d.Users.Enabled {
 		t.Fatalf("%+v, %v", d, err)

@@ -3,7 +3,6 @@ package datadir
 import (
 	"bytes"
 	"fmt"
-	"os"
 	"path/filepath"
 	"reflect"
 	"testing"
@@ -13,31 +12,19 @@ import (
 	"go.etcd.io/etcd/server/v3/storage/wal/walpb"
 	"go.etcd.io/raft/v3/raftpb"
 	"go.uber.org/zap"
-	"google.golang.org/protobuf/proto"
 
+	"github.com/etcdrill/etcdrill/fixtures/testenv"
 	"github.com/etcdrill/etcdrill/lab/etcd/settings"
 )
 
 // TestCommitTail puts entries behind the commit index of a log, and lets etcd read the log
 // with the record that commits them.
 func TestCommitTail(t *testing.T) {
-	request := func(r *pb.InternalRaftRequest) []byte {
-		data, err := proto.Marshal(r)
-		if err != nil {
-			t.Fatal(err)
-		}
-		return data
-	}
+	request := func(r *pb.InternalRaftRequest) []byte { return Marshal(t, r) }
 	put := func(key string) *pb.RequestOp {
 		return &pb.RequestOp{Request: &pb.RequestOp_RequestPut{RequestPut: &pb.PutRequest{Key: []byte(key)}}}
 	}
-	remove := func(id uint64) []byte {
-		data, err := proto.Marshal(&raftpb.ConfChange{Type: raftpb.ConfChangeRemoveNode.Enum(), NodeId: new(id)})
-		if err != nil {
-			t.Fatal(err)
-		}
-		return data
-	}
+	remove := func(id uint64) []byte { return encodeChange(t, raftpb.ConfChangeRemoveNode, id) }
 	normal, change := raftpb.EntryNormal, raftpb.EntryConfChange
 	type entry struct {
 		kind raftpb.EntryType
@@ -71,18 +58,15 @@ func TestCommitTail(t *testing.T) {
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
-			var w journal
-			w.add(wal.CrcType, nil)
-			w.add(wal.MetadataType, &pb.Metadata{NodeID: new(uint64(7)), ClusterID: new(uint64(9))})
-			w.add(wal.SnapshotType, &walpb.Snapshot{Index: new(uint64(0)), Term: new(uint64(0))})
+			w := newJournal(9, 7)
 			for i, e := range append([]entry{first}, c.tail...) {
-				w.add(wal.EntryType, &raftpb.Entry{Type: e.kind.Enum(), Term: new(uint64(2)), Index: new(uint64(i + 1)), Data: e.data})
+				w.addEntry(2, uint64(i+1), e.kind, e.data)
 				if i == 0 {
 					w.add(wal.StateType, &raftpb.HardState{Term: new(uint64(2)), Vote: new(uint64(7)), Commit: new(uint64(1))})
 				}
 			}
 			whole := len(w.data)
-			w.add(wal.EntryType, &raftpb.Entry{Type: normal.Enum(), Term: new(uint64(2)), Index: new(uint64(9)), Data: bytes.Repeat([]byte("x"), 900)})
+			w.addEntry(2, 9, normal, bytes.Repeat([]byte("x"), 900))
 			if w.err != nil {
 				t.Fatal(w.err)
 			}
@@ -94,10 +78,7 @@ func TestCommitTail(t *testing.T) {
 			if len(log.commit.Record) > 0 {
 				file = append(file[:log.commit.Length:log.commit.Length], log.commit.Record...)
 			}
-			dir := t.TempDir()
-			if err := os.WriteFile(filepath.Join(dir, filepath.Base(FirstWAL)), file, 0o600); err != nil {
-				t.Fatal(err)
-			}
+			dir := filepath.Dir(testenv.TempFile(t, filepath.Base(FirstWAL), file))
 			opened, err := wal.Open(zap.NewNop(), dir, &walpb.Snapshot{Index: new(uint64(0)), Term: new(uint64(0))})
 			if err != nil {
 				t.Fatal(err)
@@ -116,11 +97,7 @@ func TestKeepEntries(t *testing.T) {
 	var w journal
 	w.add(wal.CrcType, nil)
 	entry := func(term, index uint64, key string) {
-		data, err := proto.Marshal(&pb.InternalRaftRequest{ID: index, Put: &pb.PutRequest{Key: []byte(key)}})
-		if err != nil {
-			t.Fatal(err)
-		}
-		w.add(wal.EntryType, &raftpb.Entry{Type: raftpb.EntryNormal.Enum(), Term: new(term), Index: new(index), Data: data})
+		w.addEntry(term, index, raftpb.EntryNormal, Marshal(t, &pb.InternalRaftRequest{ID: index, Put: &pb.PutRequest{Key: []byte(key)}}))
 		w.add(wal.StateType, &raftpb.HardState{Term: new(term), Vote: new(uint64(0)), Commit: new(index - 1)})
 	}
 	for i, key := range []string{"a", "b", "c", "d"} {

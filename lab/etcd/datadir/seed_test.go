@@ -1,7 +1,6 @@
 package datadir_test
 
 import (
-	"os"
 	"path/filepath"
 	"testing"
 
@@ -11,6 +10,7 @@ import (
 	"go.uber.org/zap"
 	"google.golang.org/protobuf/proto"
 
+	"github.com/etcdrill/etcdrill/fixtures/testenv"
 	"github.com/etcdrill/etcdrill/lab/etcd/datadir"
 	"github.com/etcdrill/etcdrill/lab/etcd/settings"
 )
@@ -25,14 +25,7 @@ func TestSeedWAL(t *testing.T) {
 	nodes := map[uint64]bool{}
 	var cluster uint64
 	for name, data := range files {
-		dir := t.TempDir()
-		file := filepath.Join(dir, datadir.FirstWAL)
-		if err := os.MkdirAll(filepath.Dir(file), 0o700); err != nil {
-			t.Fatal(err)
-		}
-		if err := os.WriteFile(file, data, 0o600); err != nil {
-			t.Fatal(err)
-		}
+		file := testenv.TempFile(t, filepath.Base(datadir.FirstWAL), data)
 		w, err := wal.OpenForRead(zap.NewNop(), filepath.Dir(file), &walpb.Snapshot{Index: new(uint64(0)), Term: new(uint64(0))})
 		if err != nil {
 			t.Fatal(err)

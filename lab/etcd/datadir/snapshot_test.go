@@ -4,12 +4,9 @@ import (
 	"bytes"
 	"crypto/sha256"
 	"errors"
-	"os"
 	"path/filepath"
 	"strings"
 	"testing"
-
-	"go.etcd.io/bbolt"
 
 	"github.com/etcdrill/etcdrill/fixtures/testenv"
 	"github.com/etcdrill/etcdrill/lab"
@@ -20,18 +17,11 @@ import (
 func snapshot(t *testing.T) []byte {
 	t.Helper()
 	file := filepath.Join(t.TempDir(), "db")
-	data := testenv.UpdateDatabase(t, file, func(tx *bbolt.Tx) error {
-		keys, err := tx.CreateBucket([]byte("key"))
-		if err != nil {
-			return err
-		}
-		for _, rev := range []byte{2, 42, 7} {
-			if err := keys.Put([]byte{0, 0, 0, 0, 0, 0, 0, rev, '_', 0, 0, 0, 0, 0, 0, 0, 0}, []byte("value")); err != nil {
-				return err
-			}
-		}
-		return nil
-	})
+	keys := datadir.Bucket{}
+	for _, revision := range []int{2, 42, 7} {
+		keys.AddChange(t, revision, "key", "value", 0)
+	}
+	data := datadir.WriteBuckets(t, file, map[string]datadir.Bucket{"key": keys})
 	sum := sha256.Sum256(data)
 	return append(data, sum[:]...)
 }
@@ -65,13 +55,7 @@ func TestVerifySnapshot(t *testing.T) {
 			t.Errorf("%s: %v", c.name, err)
 		}
 	}
-	revision := func(data []byte) (int64, error) {
-		file := filepath.Join(t.TempDir(), "a.db")
-		if err := os.WriteFile(file, data, 0o600); err != nil {
-			return 0, err
-		}
-		return datadir.FileRevision(file)
-	}
+	revision := func(data []byte) (int64, error) { return datadir.FileRevision(testenv.TempFile(t, "a.db", data)) }
 	if rev, err := revision(seed); rev != 42 || err != nil {
 		t.Errorf("revision %d, %v, want 42", rev, err)
 	}

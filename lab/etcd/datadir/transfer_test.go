@@ -49,10 +49,7 @@ func TestSenderThatNobodyKillsEnds(t *testing.T) {
 	t.Parallel()
 	free := testenv.FreeAddresses(t, 1)[0]
 	content := strings.Repeat("page", 1<<18)
-	send := sendJob{transfer{File: filepath.Join(t.TempDir(), "db"), Address: free, MaxIdle: 3 * time.Second}}
-	if err := os.WriteFile(send.File, []byte(content), 0o600); err != nil {
-		t.Fatal(err)
-	}
+	send := sendJob{transfer{File: testenv.TempFile(t, "db", content), Address: free, MaxIdle: 3 * time.Second}}
 	config := transferTLS(t, "key")
 	ended := make(chan error, 1)
 	go func() { ended <- send.serve(config) }()

@@ -5,12 +5,11 @@ import (
 	"slices"
 	"testing"
 
+	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 	"go.etcd.io/etcd/server/v3/etcdserver/api/snap/snappb"
 	"go.etcd.io/raft/v3/raftpb"
 	"google.golang.org/protobuf/encoding/protowire"
 	"google.golang.org/protobuf/proto"
-
-	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 )
 
 // Entries as etcd 3.5 writes them. It writes all fields of a request.
@@ -22,10 +21,7 @@ func TestDescribeV2(t *testing.T) {
 		}
 		return protowire.AppendVarint(protowire.AppendTag(b, 5, protowire.VarintType), 0)
 	}
-	put, err := proto.Marshal(&pb.InternalRaftRequest{ID: 1, Put: &pb.PutRequest{Key: []byte("color")}})
-	if err != nil {
-		t.Fatal(err)
-	}
+	put := Marshal(t, &pb.InternalRaftRequest{ID: 1, Put: &pb.PutRequest{Key: []byte("color")}})
 	for name, c := range map[string]struct {
 		data []byte
 		want string
@@ -49,16 +45,9 @@ func TestDescribeV2(t *testing.T) {
 
 func TestV2Keys(t *testing.T) {
 	file := func(store string) []byte {
-		snapshot, err := proto.Marshal(&raftpb.Snapshot{Data: []byte(store)})
-		if err != nil {
-			t.Fatal(err)
-		}
+		snapshot := Marshal(t, &raftpb.Snapshot{Data: []byte(store)})
 		sum := crc32.Checksum(snapshot, crc32.MakeTable(crc32.Castagnoli))
-		packed, err := proto.Marshal(&snappb.Snapshot{Crc: &sum, Data: snapshot})
-		if err != nil {
-			t.Fatal(err)
-		}
-		return packed
+		return Marshal(t, &snappb.Snapshot{Crc: &sum, Data: snapshot})
 	}
 	store := func(children string) string {
 		return `{"Root":{"Path":"/","Value":"","Children":{"0":{"Path":"/0","Children":{"members":{"Path":"/0/members","Children":{}}}}` + children + `}},"CurrentIndex":5,"CurrentVersion":2}`

@@ -8,15 +8,10 @@ import (
 	"go.etcd.io/etcd/server/v3/storage/wal"
 	"go.etcd.io/etcd/server/v3/storage/wal/walpb"
 	"go.etcd.io/raft/v3/raftpb"
-	"google.golang.org/protobuf/proto"
 )
 
 // The WAL of etcd 3.4 names no voters in a snapshot. If the leader has sent that, the log lacks the changes before it too.
 func TestTheVotersOfEtcd34AreNotGuessedAcrossASnapshot(t *testing.T) {
-	founder, err := proto.Marshal(&raftpb.ConfChange{Type: raftpb.ConfChangeAddNode.Enum(), NodeId: new(uint64(7))})
-	if err != nil {
-		t.Fatal(err)
-	}
 	sent := &raftpb.SnapshotMetadata{Index: new(uint64(9)), ConfState: &raftpb.ConfState{Voters: []uint64{7, 8}}}
 	for name, c := range map[string]struct {
 		index uint64
@@ -29,7 +24,7 @@ func TestTheVotersOfEtcd34AreNotGuessedAcrossASnapshot(t *testing.T) {
 	} {
 		one := new(uint64(1))
 		w := newJournal(1, 7)
-		w.add(wal.EntryType, &raftpb.Entry{Type: raftpb.EntryConfChange.Enum(), Term: one, Index: one, Data: founder})
+		w.addEntry(1, 1, raftpb.EntryConfChange, encodeChange(t, raftpb.ConfChangeAddNode, 7))
 		w.add(wal.SnapshotType, &walpb.Snapshot{Term: one, Index: &c.index})
 		w.add(wal.StateType, &raftpb.HardState{Term: one, Commit: &c.index})
 
