@@ -21,18 +21,6 @@ import (
 
 func TestMain(m *testing.M) { labtest.Main(m) }
 
-func put(t *testing.T, c *lab.Cluster, key, value string) {
-	t.Helper()
-	cli, err := etcd.Client(c, c.Nodes[:c.Spec.Members]...)
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer cli.Close()
-	if _, err := cli.Put(testenv.Within(t, 5*time.Second), key, value); err != nil {
-		t.Fatal(err)
-	}
-}
-
 // seeded tells whether a member began with a log that it had not written.
 func seeded(t *testing.T, m *lab.Node) bool {
 	t.Helper()
@@ -58,7 +46,8 @@ func seeded(t *testing.T, m *lab.Node) bool {
 
 func TestLife(t *testing.T) {
 	t.Parallel()
-	c := labtest.Up(t, 3, 0, func(s *lab.Spec) { s.Spares = 1 }).Cluster
+	l := labtest.Up(t, 3, 1, nil)
+	c := l.Cluster
 	var o etcd.Observer
 	defer o.Close()
 	for _, m := range c.Nodes[:3] {
@@ -66,7 +55,7 @@ func TestLife(t *testing.T) {
 			t.Errorf("%s began cold", m.Name)
 		}
 	}
-	put(t, c, "a", "b")
+	l.Put(t, "a", "b")
 
 	look := o.Look(testenv.Within(t, 5*time.Second), c)
 	leaders := 0
@@ -188,8 +177,9 @@ func TestLife(t *testing.T) {
 
 func TestWithoutTLS(t *testing.T) {
 	t.Parallel()
-	c := labtest.Up(t, 3, 0, func(s *lab.Spec) { s.TLS, s.Members = "off", 1 }).Cluster
-	put(t, c, "a", "b")
+	l := labtest.Up(t, 1, 0, func(s *lab.Spec) { s.TLS = "off" })
+	c := l.Cluster
+	l.Put(t, "a", "b")
 	var o etcd.Observer
 	defer o.Close()
 	if err := o.Final(testenv.Within(t, 10*time.Second), c, lab.End{}); err != nil {

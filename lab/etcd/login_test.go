@@ -32,13 +32,11 @@ func TestLogin(t *testing.T) {
 		return err
 	}
 	get := func() error {
-		cli, err := etcd.Client(l.Cluster)
-		if err != nil {
-			t.Fatal(err)
-		}
-		defer cli.Close()
-		_, err = cli.Get(ctx, "color")
+		_, err := labtest.Connect(t, l.Cluster).Get(ctx, "color")
 		return err
+	}
+	snapshot := func() error {
+		return etcd.ReceiveSnapshot(ctx, l.Cluster, l.Nodes[0], func(r io.Reader) error { _, err := io.Copy(io.Discard, r); return err })
 	}
 	for what, try := range map[string]func() error{"put": put, "get": get} {
 		if err := try(); err == nil {
@@ -57,11 +55,9 @@ func TestLogin(t *testing.T) {
 	}
 	save("correct horse")
 	for what, try := range map[string]func() error{"put": put, "get": get,
-		"members": func() error { _, err := etcd.Members(ctx, l.Cluster, false); return err },
-		"hash":    func() error { return etcd.Defrag(ctx, l.Env, l.Nodes[0]) },
-		"snapshot": func() error {
-			return etcd.ReceiveSnapshot(ctx, l.Cluster, l.Nodes[0], func(r io.Reader) error { _, err := io.Copy(io.Discard, r); return err })
-		},
+		"members":  func() error { _, err := etcd.Members(ctx, l.Cluster, false); return err },
+		"hash":     func() error { return etcd.Defrag(ctx, l.Env, l.Nodes[0]) },
+		"snapshot": snapshot,
 	} {
 		if err := try(); err != nil {
 			t.Errorf("%s: %v", what, err)
@@ -69,9 +65,7 @@ func TestLogin(t *testing.T) {
 	}
 
 	// A token of a cluster with a longer log, as after a restore, gets no answer (FE61).
-	for what, try := range map[string]func() error{"get": get, "snapshot": func() error {
-		return etcd.ReceiveSnapshot(ctx, l.Cluster, l.Nodes[0], func(r io.Reader) error { _, err := io.Copy(io.Discard, r); return err })
-	}} {
+	for what, try := range map[string]func() error{"get": get, "snapshot": snapshot} {
 		if err := etcd.SaveLogin(l.Dir, etcd.Login{User: "root", Password: "correct horse", Token: "abcdefghijklmnop.1000000"}); err != nil {
 			t.Fatal(err)
 		}
@@ -92,12 +86,8 @@ func TestLogin(t *testing.T) {
 		return count
 	}
 	save("correct horse") // without the token of the requests before
-	cli, err := etcd.Client(l.Cluster)
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer cli.Close()
-	err = lab.Until(ctx, "an answer in less time than a login takes", func(ctx context.Context) error {
+	cli := labtest.Connect(t, l.Cluster)
+	err := lab.Until(ctx, "an answer in less time than a login takes", func(ctx context.Context) error {
 		ctx, cancel := context.WithTimeout(ctx, 100*time.Millisecond)
 		defer cancel()
 		_, err := cli.Get(ctx, "color")
@@ -107,10 +97,7 @@ func TestLogin(t *testing.T) {
 		t.Error(err)
 	}
 	save("correct horse")
-	if cli, err = etcd.Client(l.Cluster); err != nil {
-		t.Fatal(err)
-	}
-	defer cli.Close()
+	cli = labtest.Connect(t, l.Cluster)
 	before := logins()
 	err = lab.Each(make([]int, 50), func(int, int) error { _, err := cli.Get(ctx, "color"); return err })
 	if n := logins() - before; err != nil || n != 1 {

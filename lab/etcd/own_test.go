@@ -20,8 +20,9 @@ func TestRemoveOwnWaitsForAQuorum(t *testing.T) {
 	if testing.Short() {
 		t.Skip("starts etcd")
 	}
-	c := labtest.Up(t, 3, 0, nil).Cluster
-	put(t, c, lab.OwnPrefix+"left", "x")
+	l := labtest.Up(t, 3, 0, nil)
+	c := l.Cluster
+	l.Put(t, lab.OwnPrefix+"left", "x")
 	for _, m := range c.Nodes[1:] {
 		if err := m.Etcd.Signal(t.Context(), "STOP"); err != nil {
 			t.Fatal(err)
@@ -55,7 +56,8 @@ func TestRemoveOwnEndsLateWrites(t *testing.T) {
 	if testing.Short() {
 		t.Skip("starts etcd")
 	}
-	c := labtest.Up(t, 3, 0, nil).Cluster
+	l := labtest.Up(t, 3, 0, nil)
+	c := l.Cluster
 	ctx := testenv.Within(t, 20*time.Second)
 	lease, err := etcd.GrantOwn(ctx, c, "load")
 	if err != nil {
@@ -69,7 +71,7 @@ func TestRemoveOwnEndsLateWrites(t *testing.T) {
 	if err := write(); err != nil {
 		t.Fatal(err)
 	}
-	put(t, c, "lease/theirs", "x")
+	l.Put(t, "lease/theirs", "x")
 	if err := etcd.RemoveOwn(ctx, c); err != nil {
 		t.Fatal(err)
 	}

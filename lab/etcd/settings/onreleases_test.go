@@ -16,7 +16,6 @@ import (
 	"time"
 
 	"github.com/etcdrill/etcdrill/fixtures/testenv"
-	"github.com/etcdrill/etcdrill/lab"
 	"github.com/etcdrill/etcdrill/lab/pki"
 	"github.com/etcdrill/etcdrill/lab/versions"
 )
@@ -127,15 +126,8 @@ func TestFileSettingsOnReleases(t *testing.T) {
 			if err != nil {
 				t.Fatal(err)
 			}
-			s, _ := FileSettings(Found(&lab.Node{Etcd: lab.Etcd{Started: found.All}}))
-			text, err := s.Text()
-			if err != nil {
-				t.Fatal(err)
-			}
-			file := filepath.Join(dir, "etcd.yaml")
-			if err := os.WriteFile(file, text, 0o600); err != nil {
-				t.Fatal(err)
-			}
+			text := formatAsFile(t, found)
+			file := testenv.TempFile(t, "etcd.yaml", text)
 			if err := os.RemoveAll(needed["data-dir"]); err != nil {
 				t.Fatal(err)
 			}

@@ -7,7 +7,6 @@ import (
 	"maps"
 	"math/rand/v2"
 	"os"
-	"path/filepath"
 	"reflect"
 	"slices"
 	"strings"
@@ -17,6 +16,7 @@ import (
 	"go.etcd.io/etcd/pkg/v3/flags"
 	"go.etcd.io/etcd/server/v3/embed"
 
+	"github.com/etcdrill/etcdrill/fixtures/testenv"
 	"github.com/etcdrill/etcdrill/lab"
 )
 
@@ -106,11 +106,20 @@ func chooseValue(r *rand.Rand, f *flag.Flag) string {
 	return from[r.IntN(len(from))]
 }
 
+// formatAsFile is the configuration file that etcdrill makes of what a member was started with.
+func formatAsFile(t *testing.T, found Start) []byte {
+	t.Helper()
+	s, _ := FileSettings(Found(&lab.Node{Etcd: lab.Etcd{Started: found.All}}))
+	text, err := s.Text()
+	testenv.Must(t, err)
+	return text
+}
+
 // Settings of flags and variables mean the same to etcd when they are in a configuration file.
 func TestFileSettingsKeepTheirMeaning(t *testing.T) {
 	all := flag.NewFlagSet("", flag.ContinueOnError)
 	embed.NewConfig().AddFlags(all)
-	file, tried := filepath.Join(t.TempDir(), "etcd.yaml"), map[string]bool{}
+	tried := map[string]bool{}
 	for seed := range uint64(300) {
 		r := rand.New(rand.NewPCG(seed, 0))
 		argv, env := []string{"etcd", "--log-outputs=" + os.DevNull}, []string{"ETCD_ROOT_PASSWORD=secret"}
@@ -150,15 +159,8 @@ func TestFileSettingsKeepTheirMeaning(t *testing.T) {
 		if err != nil {
 			t.Fatalf("seed %d: %q: %s", seed, argv, err)
 		}
-		s, _ := FileSettings(Found(&lab.Node{Etcd: lab.Etcd{Started: found.All}}))
-		text, err := s.Text()
-		if err != nil {
-			t.Fatal(err)
-		}
-		if err := os.WriteFile(file, text, 0o600); err != nil {
-			t.Fatal(err)
-		}
-		got, err := embed.ConfigFromFile(file)
+		text := formatAsFile(t, found)
+		got, err := embed.ConfigFromFile(testenv.TempFile(t, "etcd.yaml", text))
 		if (err == nil) != (refused == nil) {
 			t.Errorf("seed %d: with flags %v, with a file %v\n%q %q\n%s", seed, refused, err, plain, env, text)
 		}

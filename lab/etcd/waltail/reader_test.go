@@ -94,8 +94,7 @@ func TestReaderWaitsForAHalfWrittenRecordAndReportsADamagedOne(t *testing.T) {
 	w := createWAL(t, dir)
 	testenv.Must(t, w.Save(&raftpb.HardState{Term: new(uint64(2))}, []*raftpb.Entry{newEntry(1, 2, put("color", "blue"))}))
 	testenv.Must(t, w.Close())
-	whole, err := os.ReadFile(dir + "/0000000000000000-0000000000000000.wal")
-	testenv.Must(t, err)
+	whole := testenv.ReadFile(t, dir+"/0000000000000000-0000000000000000.wal")
 
 	growing := make([]byte, len(whole))
 	r := &reader{dir: memoryDirectory{"0.wal": growing}}
