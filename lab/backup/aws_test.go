@@ -135,12 +135,9 @@ web_identity_token_file = DIR/jwt`,
 
 // TestS3Retries: the server is busy at first, and then loses the response to the request that creates the object.
 func TestS3Retries(t *testing.T) {
-	testenv.IsolateAWS(t)
-	t.Setenv("AWS_ACCESS_KEY_ID", "drill")
-	t.Setenv("AWS_SECRET_ACCESS_KEY", "not-a-secret")
 	server := &objectStore{objects: map[string][]byte{}}
 	marks := make(chan string, s3client.Attempts)
-	mock := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+	b := serveBucket(t, http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		const header = "X-Amz-Meta-" + uploadKey
 		switch {
 		case r.Method == http.MethodPut && r.Header.Get("Content-Md5") == "":
@@ -159,13 +156,7 @@ func TestS3Retries(t *testing.T) {
 		}
 		server.ServeHTTP(w, r)
 	}))
-	defer mock.Close()
-	u, err := url.Parse("s3://bucket?region=here&endpoint=" + mock.URL)
-	testenv.Must(t, err)
-	b, err := openBucket(u)
-	testenv.Must(t, err)
-	file := filepath.Join(t.TempDir(), "file")
-	testenv.Must(t, os.WriteFile(file, []byte("data"), 0o600))
+	file := testenv.TempFile(t, "file", "data")
 	if err := b.put(t.Context(), "new", file); err != nil || !bytes.Equal(server.objects["new"], []byte("data")) {
 		t.Errorf("stored %q, %v", server.objects["new"], err)
 	}

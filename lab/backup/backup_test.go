@@ -11,6 +11,7 @@ import (
 	"filippo.io/age"
 	clientv3 "go.etcd.io/etcd/client/v3"
 
+	"github.com/etcdrill/etcdrill/fixtures/testenv"
 	"github.com/etcdrill/etcdrill/lab"
 	"github.com/etcdrill/etcdrill/lab/backup"
 	"github.com/etcdrill/etcdrill/lab/etcd"
@@ -30,7 +31,7 @@ func TestThereAndBack(t *testing.T) {
 	b := newBench(t, 3, 1)
 	ctx := t.Context()
 	store := b.store("")
-	b.put("kept", "1")
+	b.Put(t, "kept", "1")
 	b.write(0, b.beside(0, "limits.env"), "GOGC=50\n")
 	first, st := b.save("first")
 	if !st.Served || len(st.Missing) > 0 || len(st.Hosts) != 4 || strings.Join(st.Members(backup.Voter), " ") != "m1 m2 m3" {
@@ -47,8 +48,8 @@ func TestThereAndBack(t *testing.T) {
 
 	// Data, configuration and members change.
 	old, _ := b.cluster()
-	b.put("kept", "2")
-	b.put("later", "x")
+	b.Put(t, "kept", "2")
+	b.Put(t, "later", "x")
 	b.write(0, b.beside(0, "limits.env"), "GOGC=800\n")
 	b.write(1, b.beside(1, "extra.conf"), "of today\n")
 	if err := settings.Reconfigure(ctx, b.Nodes[1], func(s *settings.Settings) { s.Set("quota-backend-bytes", 99<<20) }); err != nil {
@@ -86,7 +87,7 @@ func TestThereAndBack(t *testing.T) {
 			t.Errorf("the plan lacks %q:\n%s", want, plan.String())
 		}
 	}
-	b.has("kept", "2")
+	b.Has(t, "kept", "2")
 
 	// Back, with a backup of what is replaced.
 	op := &restore.BackupRestore{Backup: "first"}
@@ -97,8 +98,8 @@ func TestThereAndBack(t *testing.T) {
 	if now == old || now != op.Decided.Cluster || members != "m1 m2 m3" {
 		t.Errorf("cluster %s of %s, was %s, want %s", now, members, old, op.Decided.Cluster)
 	}
-	b.has("kept", "1")
-	b.has("later", "")
+	b.Has(t, "kept", "1")
+	b.Has(t, "later", "")
 	if b.there(1, b.beside(1, "extra.conf")) || b.there(3, b.Nodes[3].Etcd.Config) {
 		t.Error("what was not there then is there")
 	}
@@ -124,8 +125,8 @@ func TestThereAndBack(t *testing.T) {
 	if id, members := b.cluster(); id == now || members != "m1 m2 m4" {
 		t.Errorf("cluster %s of %s", id, members)
 	}
-	b.has("kept", "2")
-	b.has("later", "x")
+	b.Has(t, "kept", "2")
+	b.Has(t, "later", "x")
 	if !b.there(1, b.beside(1, "extra.conf")) || b.there(2, b.Nodes[2].Etcd.Config) {
 		t.Error("the second backup is not there")
 	}
@@ -138,11 +139,8 @@ func TestThereAndBack(t *testing.T) {
 	if err := b.restore(&restore.BackupRestore{Backup: first}, operation.Options{Written: operation.Cut(11)}); !operation.WasCut(err) {
 		t.Fatal(err)
 	}
-	if _, _, err := (&backup.Save{}).Do(ctx, b.Env); err == nil {
-		t.Error("a backup was saved in the middle of an operation")
-	} else {
-		refused(b.t, err, "has an unfinished operation")
-	}
+	_, _, err = (&backup.Save{}).Do(ctx, b.Env)
+	refused(t, err, "has an unfinished operation")
 	if err := operation.Rollback(ctx, b.Env, recovery.Operations(), operation.Options{}); err != nil {
 		t.Fatal(err)
 	}
@@ -162,7 +160,7 @@ func TestThereAndBack(t *testing.T) {
 	if _, members := b.cluster(); members != "m1 m2 m3" {
 		t.Errorf("members %s", members)
 	}
-	b.has("kept", "1")
+	b.Has(t, "kept", "1")
 	if err := gate.PassUnasked(ctx, b.Env, &recovery.Discard{}); err != nil {
 		t.Error(err)
 	}
@@ -175,11 +173,7 @@ func keys(t *testing.T) (file, public string) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	file = filepath.Join(t.TempDir(), "key.txt")
-	if err := os.WriteFile(file, []byte(id.String()+"\n"), 0o600); err != nil {
-		t.Fatal(err)
-	}
-	return file, id.Recipient().String()
+	return testenv.TempFile(t, "key.txt", id.String()+"\n"), id.Recipient().String()
 }
 
 // What is kept of a lab, and with which keys it is read.
@@ -189,7 +183,7 @@ func TestStore(t *testing.T) {
 	ctx := t.Context()
 	store := b.store("")
 	mine, public := keys(t)
-	b.put("kept", "1")
+	b.Put(t, "kept", "1")
 
 	for _, s := range []*backup.Save{{Label: "Up"}, {Label: "latest"}, {Label: "before-all"}, {Recipients: []string{"me"}}} {
 		if s.Valid() == nil {
@@ -204,7 +198,7 @@ func TestStore(t *testing.T) {
 			}
 		}
 	}
-	b.put("kept", "2")
+	b.Put(t, "kept", "2")
 	sealed, st, err := (&backup.Save{Label: "twin", NoBoot: true, Recipients: []string{public}}).Do(ctx, b.Env)
 	if err != nil {
 		t.Fatal(err)
@@ -272,11 +266,7 @@ func TestStore(t *testing.T) {
 	}
 
 	// A lost directory, lost certificates: by the store alone.
-	if err := b.restore(&restore.BackupRestore{Backup: plain, Identity: mine}, operation.Options{}); err == nil {
-		t.Error("certificates of which only checksums were kept were put back")
-	} else {
-		refused(b.t, err, "only their checksums")
-	}
+	refused(t, b.restore(&restore.BackupRestore{Backup: plain, Identity: mine}, operation.Options{}), "only their checksums")
 	m1 := b.Nodes[0]
 	if err := m1.Etcd.Signal(ctx, "KILL"); err != nil {
 		t.Fatal(err)
@@ -288,14 +278,13 @@ func TestStore(t *testing.T) {
 	if err := b.restore(&restore.BackupRestore{Backup: sealed, Identity: mine}, operation.Options{}); err != nil {
 		t.Fatal(err)
 	}
-	b.has("kept", "2")
+	b.Has(t, "kept", "2")
 
 	// What goes and what stays.
-	var auto *lab.Failure
-	if err := backup.SaveBefore("restore")(ctx, b.Env); err != nil || errors.As(err, &auto) {
+	if err := backup.SaveBefore("restore")(ctx, b.Env); err != nil {
 		t.Fatal(err)
 	}
-	b.put("kept", "3")
+	b.Put(t, "kept", "3")
 	newest, _ := b.save("newest")
 	files := func() int {
 		all, err := os.ReadDir(store.Dir)
@@ -345,24 +334,20 @@ func TestLearner(t *testing.T) {
 	if err := etcd.JoinMember(ctx, b.Env, m2); err != nil {
 		t.Fatal(err)
 	}
-	b.put("kept", "1")
+	b.Put(t, "kept", "1")
 	name, st := b.save("")
 	if strings.Join(st.Members(backup.Learner), " ") != "m2" {
 		t.Errorf("backup:\n%s", st)
 	}
-	b.put("kept", "2")
+	b.Put(t, "kept", "2")
 	if err := b.restore(&restore.BackupRestore{Backup: name}, operation.Options{}); err != nil {
 		t.Fatal(err)
 	}
 	if _, members := b.cluster(); members != "m1 (m2" {
 		t.Errorf("members %s", members)
 	}
-	b.has("kept", "1")
-	if err := b.restore(&restore.BackupRestore{Backup: name, On: []string{"m9"}}, operation.Options{}); err == nil {
-		t.Error("restored on a host that is not there")
-	} else {
-		refused(b.t, err, "backup "+name+" needs host m9")
-	}
+	b.Has(t, "kept", "1")
+	refused(t, b.restore(&restore.BackupRestore{Backup: name, On: []string{"m9"}}, operation.Options{}), "backup "+name+" needs host m9")
 }
 
 // testFormerMember verifies that a backup can be restored if its data lists a member that is on no host
@@ -377,7 +362,7 @@ func (b *bench) testFormerMember() {
 		}
 		return err
 	})
-	b.put("kept", "0")
+	b.Put(b.t, "kept", "0")
 	b.Notes()
 	name, _ := b.save("")
 	if said := b.Notes(); !strings.Contains(said, etcd.HexID(ghost)) {
@@ -410,7 +395,7 @@ func TestBroken(t *testing.T) {
 	t.Parallel()
 	b := newBench(t, 3, 0)
 	ctx := t.Context()
-	b.put("kept", "1")
+	b.Put(t, "kept", "1")
 	for _, m := range b.Nodes {
 		if err := m.Etcd.Stop(ctx); err != nil {
 			t.Fatal(err)
@@ -443,5 +428,5 @@ func TestBroken(t *testing.T) {
 	if _, members := b.cluster(); members != "m1 m2 m3" {
 		t.Errorf("members %s", members)
 	}
-	b.has("kept", "1")
+	b.Has(t, "kept", "1")
 }

@@ -29,16 +29,6 @@ func newBench(t *testing.T, members, spares int) *bench {
 	}), t: t}
 }
 
-func (b *bench) put(key, value string) {
-	b.t.Helper()
-	b.Put(b.t, key, value)
-}
-
-func (b *bench) has(key, want string) {
-	b.t.Helper()
-	b.Has(b.t, key, want)
-}
-
 // cluster is the id of the one cluster that serves, and its members.
 func (b *bench) cluster() (id string, members string) {
 	b.t.Helper()

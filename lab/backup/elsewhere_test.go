@@ -7,7 +7,6 @@ import (
 	"io"
 	"io/fs"
 	"os"
-	"path"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -84,32 +83,18 @@ func TestStoreOnHost(t *testing.T) {
 	}
 	dir := filepath.Join(e.Nodes[0].Host.Dir(), "backups")
 	ref := "ssh://rack1" + dir
-	elsewhere(t, e, ref, func() []string {
-		found, err := os.ReadDir(dir)
-		if err != nil {
-			t.Fatal(err)
-		}
-		var out []string
-		for _, f := range found {
-			out = append(out, f.Name())
-		}
-		return out
-	})
+	elsewhere(t, e, ref, dir)
 	if _, err := backup.OpenStore(e, "ssh://rack2/x"); err == nil || !strings.Contains(err.Error(), `no host "rack2"`) {
 		t.Errorf("a host that is not in the inventory: %v", err)
 	}
 	// The snapshot arrives, its index does not: then there is neither.
-	before, err := os.ReadDir(dir)
-	if err != nil {
-		t.Fatal(err)
-	}
+	before := listDirectory(t, dir)
 	puts = 1
 	if _, _, err := (&backup.SaveSnapshot{Store: ref, NoBoot: true}).Do(t.Context(), e); err == nil || !strings.Contains(err.Error(), "connection lost") {
 		t.Errorf("saved to a host that was lost: %v", err)
 	}
-	after, err := os.ReadDir(dir)
-	if err != nil || len(after) != len(before) {
-		t.Errorf("%d files became %d, %v", len(before), len(after), err)
+	if after := listDirectory(t, dir); len(after) != len(before) {
+		t.Errorf("%d files became %d", len(before), len(after))
 	}
 }
 
@@ -126,17 +111,8 @@ func TestS3(t *testing.T) {
 	addr, _ := testenv.StartS3(t, "127.0.0.1", "posix", "--nometa", root)
 	e := up(t, 1)
 	ref := "s3://backups/of/labs?endpoint=http://" + addr
-	objects := func() []string {
-		found, err := filepath.Glob(filepath.Join(root, "backups", "of", "labs", "*"))
-		if err != nil {
-			t.Fatal(err)
-		}
-		for i := range found {
-			found[i] = path.Base(found[i])
-		}
-		return found
-	}
-	elsewhere(t, e, ref, objects)
+	dir := filepath.Join(root, "backups", "of", "labs")
+	elsewhere(t, e, ref, dir)
 
 	// What is there stays, and what is not allowed in is not half in.
 	for what, c := range map[string]struct{ ref, key, says string }{
@@ -145,22 +121,28 @@ func TestS3(t *testing.T) {
 		"nobody there":   {"s3://backups?endpoint=http://127.0.0.1:1", "drill", "refused"},
 	} {
 		t.Setenv("AWS_ACCESS_KEY_ID", c.key)
-		before := len(objects())
+		before := len(listDirectory(t, dir))
 		ctx, cancel := context.WithTimeout(t.Context(), 30*time.Second)
 		_, _, err := (&backup.SaveSnapshot{Store: c.ref, NoBoot: true}).Do(ctx, e)
 		cancel()
 		if err == nil || !strings.Contains(err.Error(), c.says) || strings.Contains(err.Error(), "not-a-secret") {
 			t.Errorf("%s: %v, want %q", what, err, c.says)
 		}
-		if after := len(objects()); after != before {
+		if after := len(listDirectory(t, dir)); after != before {
 			t.Errorf("%s: %d objects became %d", what, before, after)
 		}
 	}
 }
 
-// elsewhere uses a store that is not on this machine as one on it; there names
-// the files in it.
-func elsewhere(t *testing.T, e *lab.Env, ref string, there func() []string) {
+func listDirectory(t *testing.T, dir string) []string {
+	t.Helper()
+	names, err := fs.Glob(os.DirFS(dir), "*")
+	testenv.Must(t, err)
+	return names
+}
+
+// elsewhere uses a store that is not on this machine as one on it. Its files end up in dir.
+func elsewhere(t *testing.T, e *lab.Env, ref, dir string) {
 	t.Helper()
 	ctx, cancel := context.WithTimeout(t.Context(), 2*time.Minute)
 	defer cancel()
@@ -179,7 +161,7 @@ func elsewhere(t *testing.T, e *lab.Env, ref string, there func() []string) {
 		t.Fatal(err)
 	}
 	want := []string{first + ".db", first + ".json", second + ".db.zst", second + ".json"}
-	if got := there(); !slices.Equal(got, want) {
+	if got := listDirectory(t, dir); !slices.Equal(got, want) {
 		t.Fatalf("in the store: %q, want %q", got, want)
 	}
 	for _, name := range []string{"first", "second"} {
@@ -214,7 +196,7 @@ func elsewhere(t *testing.T, e *lab.Env, ref string, there func() []string) {
 	if _, gone, err := (&backup.Prune{Kind: backup.OfData, Store: ref, Retention: backup.Retention{Keep: 1}}).Do(ctx, e, false); err != nil || len(gone) != 1 || gone[0].Name != first {
 		t.Errorf("pruned %v, %v", gone, err)
 	}
-	if got := there(); !slices.Equal(got, want[2:]) {
+	if got := listDirectory(t, dir); !slices.Equal(got, want[2:]) {
 		t.Errorf("left in the store: %q, want %q", got, want[2:])
 	}
 	if left, _ := filepath.Glob(filepath.Join(os.TempDir(), fmt.Sprintf(".backup-work.*.%d.*", os.Getpid()))); len(left) > 0 {

@@ -44,10 +44,7 @@ func TestRestorePrefix(t *testing.T) {
 	do(clientv3.OpPut("app/new", "not of then"))
 	do(clientv3.OpPut("other/kept", "2"))
 	do(clientv3.OpDelete("app0"))
-	before, _, err := backup.ReadKeys(ctx, e, backup.Verify{Snapshot: backup.Live})
-	if err != nil {
-		t.Fatal(err)
-	}
+	before := readKeys(ctx, t, e, backup.Live)
 
 	r := &backup.RestorePrefix{Snapshot: "good", Prefix: "app/"}
 	if (&backup.RestorePrefix{Snapshot: "good"}).Valid() == nil || r.Valid() != nil {
@@ -58,17 +55,14 @@ func TestRestorePrefix(t *testing.T) {
 	if changes, err := r.Do(ctx, e, true); err != nil || len(changes) != 252 {
 		t.Errorf("it would change %d keys, %v", len(changes), err)
 	}
-	if now, _, err := backup.ReadKeys(ctx, e, backup.Verify{Snapshot: backup.Live}); err != nil || len(backup.DiffKeys(before, now)) != 0 {
-		t.Errorf("it only said so, and changed: %v", err)
+	if changed := backup.DiffKeys(before, readKeys(ctx, t, e, backup.Live)); len(changed) != 0 {
+		t.Errorf("it only said so, and changed: %v", changed)
 	}
 	changes, err := r.Do(ctx, e, false)
 	if err != nil || len(changes) != 252 {
 		t.Fatalf("%d changes, %v", len(changes), err)
 	}
-	now, _, err := backup.ReadKeys(ctx, e, backup.Verify{Snapshot: backup.Live})
-	if err != nil {
-		t.Fatal(err)
-	}
+	now := readKeys(ctx, t, e, backup.Live)
 	if len(now) != 252 { // 250, binary, other/kept
 		t.Errorf("%d keys", len(now))
 	}
@@ -86,9 +80,8 @@ func TestRestorePrefix(t *testing.T) {
 	if _, err := (&backup.RestorePrefix{Snapshot: backup.Before, Prefix: "app/"}).Do(ctx, e, false); err != nil {
 		t.Fatal(err)
 	}
-	now, _, err = backup.ReadKeys(ctx, e, backup.Verify{Snapshot: backup.Live})
-	if err != nil || len(backup.DiffKeys(before, now)) != 0 {
-		t.Errorf("back: %v, %v", backup.DiffKeys(before, now), err)
+	if left := backup.DiffKeys(before, readKeys(ctx, t, e, backup.Live)); len(left) != 0 {
+		t.Errorf("back: %v", left)
 	}
 }
 

@@ -24,8 +24,7 @@ func addNight(t *testing.T, s Store, night int, size int64, change func(*Backup)
 	if change != nil {
 		change(b)
 	}
-	file := filepath.Join(t.TempDir(), "data")
-	testenv.Must(t, os.WriteFile(file, make([]byte, size), 0o600))
+	file := testenv.TempFile(t, "data", make([]byte, size))
 	name, err := s.add(t.Context(), b, part{dataExt + ageExt, file})
 	testenv.Must(t, err)
 	return name, b

@@ -108,27 +108,28 @@ func unchunk(body []byte) []byte {
 	return out
 }
 
-// TestCreateObjects: an object is created with any server, and none is overwritten,
-// also if another one is there since it was looked for.
-func TestCreateObjects(t *testing.T) {
+// serveBucket opens a store on a server of the test.
+func serveBucket(t *testing.T, server http.Handler) *objects {
+	t.Helper()
 	testenv.IsolateAWS(t)
 	t.Setenv("AWS_ACCESS_KEY_ID", "drill")
 	t.Setenv("AWS_SECRET_ACCESS_KEY", "not-a-secret")
+	s := httptest.NewServer(server)
+	t.Cleanup(s.Close)
+	store, err := OpenStore(nil, "s3://bucket?region=here&endpoint="+s.URL)
+	testenv.Must(t, err)
+	return store.files.(*objects)
+}
+
+// TestCreateObjects: an object is created with any server, and none is overwritten,
+// also if another one is there since it was looked for.
+func TestCreateObjects(t *testing.T) {
 	small, large := bytes.Repeat([]byte("small "), 10), bytes.Repeat([]byte("large "), 3<<20)
 	for name, refuses := range map[string]bool{"knows the condition": false, "refuses the condition": true} {
 		for size, data := range map[string][]byte{"small": small, "large": large} {
 			t.Run(name+", "+size, func(t *testing.T) {
 				server := &objectStore{refuses: refuses, rival: "rival", objects: map[string][]byte{}, parts: map[string][]byte{}}
-				s := httptest.NewServer(server)
-				defer s.Close()
-				u, err := parseStore("s3://bucket?region=here&endpoint=" + s.URL)
-				if err != nil {
-					t.Fatal(err)
-				}
-				store, err := openBucket(u)
-				if err != nil {
-					t.Fatal(err)
-				}
+				store := serveBucket(t, server)
 				file := testenv.TempFile(t, "file", data)
 				if err := store.put(t.Context(), "new", file); err != nil {
 					t.Fatal(err)

@@ -16,6 +16,7 @@ import (
 	"github.com/etcdrill/etcdrill/fixtures/testenv"
 	"github.com/etcdrill/etcdrill/lab"
 	"github.com/etcdrill/etcdrill/lab/backup"
+	"github.com/etcdrill/etcdrill/lab/etcd"
 )
 
 func TestMain(m *testing.M) { labtest.Main(m) }
@@ -35,6 +36,14 @@ func store(t *testing.T, e *lab.Env, ref string) backup.Store {
 func put(t *testing.T, e *lab.Env, kv ...string) {
 	t.Helper()
 	(&labtest.Lab{Env: e}).Put(t, kv...)
+}
+
+// readKeys reads a snapshot of the lab's store, or the cluster.
+func readKeys(ctx context.Context, t *testing.T, e *lab.Env, snapshot string) etcd.Keys {
+	t.Helper()
+	keys, _, err := backup.ReadKeys(ctx, e, backup.Verify{Snapshot: snapshot})
+	testenv.Must(t, err)
+	return keys
 }
 
 // testFile verifies files of a snapshot without a lab.
@@ -126,10 +135,7 @@ func TestSnapshot(t *testing.T) {
 			t.Errorf("%s: others may read it, or it can be written to: %v", f, info.Mode())
 		}
 	}
-	good, err := os.ReadFile(found.File)
-	if err != nil {
-		t.Fatal(err)
-	}
+	good := testenv.ReadFile(t, found.File)
 
 	t.Run("another one", func(t *testing.T) {
 		put(t, e, "Gabon", "Ambolo", "new", "1")
@@ -137,18 +143,9 @@ func TestSnapshot(t *testing.T) {
 		if err != nil || second == name || index.Data.Boot != nil || index.Data.Source != "m2" {
 			t.Fatalf("%s, %v", second, err)
 		}
-		a, _, err := backup.ReadKeys(ctx, e, backup.Verify{Snapshot: "first"})
-		if err != nil {
-			t.Fatal(err)
-		}
-		b, _, err := backup.ReadKeys(ctx, e, backup.Verify{Snapshot: backup.Latest})
-		if err != nil {
-			t.Fatal(err)
-		}
-		live, _, err := backup.ReadKeys(ctx, e, backup.Verify{Snapshot: backup.Live})
-		if err != nil {
-			t.Fatal(err)
-		}
+		a := readKeys(ctx, t, e, "first")
+		b := readKeys(ctx, t, e, backup.Latest)
+		live := readKeys(ctx, t, e, backup.Live)
 		if got := fmt.Sprint(backup.DiffKeys(a, b)); got != "[~ Gabon + new]" {
 			t.Error(got)
 		}

@@ -29,7 +29,7 @@ func TestRunningSurvivor(t *testing.T) {
 	if err := etcd.SaveLogin(b.Dir, etcd.Login{User: "root", Password: "correct horse"}); err != nil {
 		t.Fatal(err)
 	}
-	b.put("kept", "1")
+	b.Put(t, "kept", "1")
 	leader, look, err := etcd.WaitForLeader(t.Context(), b.Env, time.Minute)
 	if err != nil {
 		t.Fatal(err, look)
@@ -72,6 +72,6 @@ func TestRunningSurvivor(t *testing.T) {
 	if err := b.restore(&restore.BackupRestore{Backup: name}, operation.Options{}); err != nil {
 		t.Fatal(err)
 	}
-	b.has("kept", "1")
-	b.has("last", "2")
+	b.Has(t, "kept", "1")
+	b.Has(t, "last", "2")
 }

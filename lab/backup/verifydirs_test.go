@@ -1,8 +1,6 @@
 package backup
 
 import (
-	"archive/tar"
-	"bytes"
 	"errors"
 	"os"
 	"path/filepath"
@@ -14,27 +12,20 @@ import (
 )
 
 func TestVerifyDirsFindsMissingEnd(t *testing.T) {
-	var whole bytes.Buffer
-	files := tar.NewWriter(&whole)
-	for _, name := range []string{"member/snap/db", "member/wal/0.wal"} {
-		err := files.WriteHeader(&tar.Header{Name: name, Size: 1024})
-		if _, failed := files.Write(make([]byte, 1024)); err != nil || failed != nil {
-			t.Fatal(err, failed)
-		}
-	}
+	whole := tarred(t, given{"member/snap/db", make([]byte, 1024)}, given{"member/wal/0.wal", make([]byte, 1024)})
 	z, err := zstd.NewWriter(nil)
-	if err = errors.Join(err, files.Close()); err != nil {
+	if err != nil {
 		t.Fatal(err)
 	}
 	dir := t.TempDir()
 	e := Entry{Name: "monday", Backup: &Backup{Hosts: []Host{{Name: "m1"}, {Name: "m2", Dir: &File{}}}}, store: Store{Dir: dir, files: directory(dir)}}
-	for size := whole.Len(); size > 0; size -= 256 {
-		if err := os.WriteFile(filepath.Join(dir, "monday.m2"+dirExt), z.EncodeAll(whole.Bytes()[:size], nil), 0o600); err != nil {
+	for size := len(whole); size > 0; size -= 256 {
+		if err := os.WriteFile(filepath.Join(dir, "monday.m2"+dirExt), z.EncodeAll(whole[:size], nil), 0o600); err != nil {
 			t.Fatal(err)
 		}
 		err := e.VerifyDirs(t.Context())
-		if size == whole.Len() && err != nil || size < whole.Len() && !errors.As(err, new(*lab.Failure)) {
-			t.Errorf("%d of %d bytes: %v", size, whole.Len(), err)
+		if size == len(whole) && err != nil || size < len(whole) && !errors.As(err, new(*lab.Failure)) {
+			t.Errorf("%d of %d bytes: %v", size, len(whole), err)
 		}
 	}
 }
