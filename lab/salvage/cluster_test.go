@@ -20,6 +20,7 @@ import (
 	"go.uber.org/zap"
 
 	"github.com/etcdrill/etcdrill/drivers/local/labtest"
+	"github.com/etcdrill/etcdrill/fixtures/testenv"
 	"github.com/etcdrill/etcdrill/lab"
 	"github.com/etcdrill/etcdrill/lab/powercut"
 )
@@ -29,15 +30,8 @@ func TestMain(m *testing.M) { labtest.Main(m) }
 func must[T any](v T, err error) func(testing.TB) T {
 	return func(t testing.TB) T {
 		t.Helper()
-		check(t, err)
+		testenv.Must(t, err)
 		return v
-	}
-}
-
-func check(t testing.TB, err error) {
-	t.Helper()
-	if err != nil {
-		t.Fatal(err)
 	}
 }
 
@@ -56,7 +50,7 @@ func embedded(t *testing.T) string {
 	t.Helper()
 	dir, binary := t.TempDir(), cmp.Or(os.Getenv("ETCDRILL_BINARY"), must(os.Executable())(t))
 	for _, tool := range []string{"etcd", "etcdutl"} {
-		check(t, os.Symlink(binary, filepath.Join(dir, tool)))
+		testenv.Must(t, os.Symlink(binary, filepath.Join(dir, tool)))
 	}
 	return dir
 }
@@ -97,7 +91,7 @@ func (c *cluster) start(m int, peers []int, flags ...string) {
 	if c.disk != nil {
 		cmd.Args = c.disk.StartCommand("etcdrill", cmd.Args...)
 	}
-	check(c.t, cmd.Start())
+	testenv.Must(c.t, cmd.Start())
 	c.running[m] = cmd
 }
 
@@ -124,7 +118,7 @@ func (c *cluster) until(what string, do func(ctx context.Context) error) {
 	c.t.Helper()
 	ctx, cancel := context.WithTimeout(c.t.Context(), 2*time.Minute)
 	defer cancel()
-	check(c.t, lab.Until(ctx, what, func(ctx context.Context) error {
+	testenv.Must(c.t, lab.Until(ctx, what, func(ctx context.Context) error {
 		ctx, cancel := context.WithTimeout(ctx, 5*time.Second)
 		defer cancel()
 		return do(ctx)
@@ -272,17 +266,21 @@ func (r *recording) disturb(phase int, s shape) {
 	}
 }
 
+func (c *cluster) findRestoreTool() string {
+	tool := filepath.Join(c.bin, "etcdutl")
+	if _, err := os.Stat(tool); err != nil {
+		return filepath.Join(c.bin, "etcdctl")
+	}
+	return tool
+}
+
 // restore gives the stopped m1 a new data directory, and starts it.
 func (c *cluster) restore(snapshot string, flags ...string) {
 	c.t.Helper()
-	check(c.t, os.RemoveAll(c.data(1)))
-	tool := filepath.Join(c.bin, "etcdutl")
-	if _, err := os.Stat(tool); err != nil {
-		tool = filepath.Join(c.bin, "etcdctl")
-	}
+	testenv.Must(c.t, os.RemoveAll(c.data(1)))
 	args := []string{"snapshot", "restore", snapshot, "--data-dir", c.data(1), "--name=m1",
 		"--initial-cluster=m1=" + c.url(1, 12380), "--initial-advertise-peer-urls=" + c.url(1, 12380)}
-	check(c.t, exec.Command(tool, append(args, flags...)...).Run())
+	testenv.Must(c.t, exec.Command(c.findRestoreTool(), append(args, flags...)...).Run())
 	c.start(1, []int{1})
 	c.connect()
 }
@@ -454,9 +452,9 @@ func (r *recording) catchUp() {
 func copyFile(t testing.TB, from, to string) {
 	t.Helper()
 	data := must(os.ReadFile(from))(t)
-	check(t, os.MkdirAll(filepath.Dir(to), 0o700))
-	check(t, os.WriteFile(to, trimZeros(data), 0o600))
-	check(t, os.Truncate(to, int64(len(data))))
+	testenv.Must(t, os.MkdirAll(filepath.Dir(to), 0o700))
+	testenv.Must(t, os.WriteFile(to, trimZeros(data), 0o600))
+	testenv.Must(t, os.Truncate(to, int64(len(data))))
 }
 
 func trimZeros(data []byte) []byte {

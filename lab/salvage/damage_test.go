@@ -7,7 +7,6 @@ import (
 	"fmt"
 	"maps"
 	"math/rand/v2"
-	"net"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -19,6 +18,7 @@ import (
 
 	clientv3 "go.etcd.io/etcd/client/v3"
 
+	"github.com/etcdrill/etcdrill/fixtures/testenv"
 	"github.com/etcdrill/etcdrill/lab"
 	"github.com/etcdrill/etcdrill/lab/etcd/datadir"
 	"github.com/etcdrill/etcdrill/lab/exit"
@@ -61,8 +61,8 @@ func (r *recording) copyMember(t *testing.T, m int, purged bool) *wreck {
 func (w *wreck) edit(file string, change func(data []byte) []byte) {
 	if data, err := os.ReadFile(file); err == nil && len(data) > 0 {
 		data = change(data)
-		check(w.t, os.WriteFile(file, trimZeros(data), 0o600))
-		check(w.t, os.Truncate(file, int64(len(data))))
+		testenv.Must(w.t, os.WriteFile(file, trimZeros(data), 0o600))
+		testenv.Must(w.t, os.Truncate(file, int64(len(data))))
 	}
 }
 
@@ -252,7 +252,7 @@ func (w *wreck) damageRaftSnapshots() {
 	for _, file := range must(filepath.Glob(w.dir + "/member/snap/*.snap"))(w.t) {
 		switch w.random.IntN(3) {
 		case 0:
-			check(w.t, os.Remove(file))
+			testenv.Must(w.t, os.Remove(file))
 		case 1:
 			w.edit(file, func(data []byte) []byte { return data[:len(data)/2] })
 		default:
@@ -268,7 +268,7 @@ func salvageFiles(t *testing.T, until int64, paths ...string) (*salvage.Account,
 	if err != nil {
 		return nil, err
 	}
-	defer func() { check(t, files.Close()) }()
+	defer func() { testenv.Must(t, files.Close()) }()
 	return files.Save(t.Context(), filepath.Join(t.TempDir(), "saved.db"), until)
 }
 
@@ -280,6 +280,19 @@ func listVersions(t *testing.T) map[string]string {
 		all[filepath.Base(dir)] = dir
 	}
 	return all
+}
+
+// tryOnVersions tries all cases on all versions, in parallel.
+func tryOnVersions[Case any](t *testing.T, cases map[string]Case, try func(t *testing.T, bin string, c Case)) {
+	t.Helper()
+	for version, bin := range listVersions(t) {
+		for name, c := range cases {
+			t.Run(version+"/"+name, func(t *testing.T) {
+				t.Parallel()
+				try(t, bin, c)
+			})
+		}
+	}
 }
 
 // ETCDRILL_DAMAGED says how many directories each history gives. Then stock etcd and etcdutl are tried on them too,
@@ -300,19 +313,14 @@ func TestDamagedDirectories(t *testing.T) {
 		cases = 8
 		shapes = map[string]shape{"one member": shapes["one member"]}
 	}
-	for version, bin := range listVersions(t) {
-		for name, s := range shapes {
-			t.Run(version+"/"+name, func(t *testing.T) {
-				t.Parallel()
-				r, tally := record(t, bin, newRandom(t), s), map[string]int{}
-				for i := range cases {
-					t.Run(strconv.Itoa(i), func(t *testing.T) { r.tryDamage(t, tally, compare) })
-				}
-				t.Run("undamaged", func(t *testing.T) { r.tryUndamaged(t, tally) })
-				t.Logf("of %d: %v", cases, tally)
-			})
+	tryOnVersions(t, shapes, func(t *testing.T, bin string, s shape) {
+		r, tally := record(t, bin, newRandom(t), s), map[string]int{}
+		for i := range cases {
+			t.Run(strconv.Itoa(i), func(t *testing.T) { r.tryDamage(t, tally, compare) })
 		}
-	}
+		t.Run("undamaged", func(t *testing.T) { r.tryUndamaged(t, tally) })
+		t.Logf("of %d: %v", cases, tally)
+	})
 }
 
 func (r *recording) tryUndamaged(t *testing.T, tally map[string]int) {
@@ -381,10 +389,7 @@ func (r *recording) tryDamage(t *testing.T, tally map[string]int, compare bool) 
 }
 
 func (w *wreck) restoresInFull() bool {
-	tool, to := filepath.Join(w.r.bin, "etcdutl"), w.t.TempDir()+"/data"
-	if _, err := os.Stat(tool); err != nil {
-		tool = filepath.Join(w.r.bin, "etcdctl")
-	}
+	tool, to := w.r.findRestoreTool(), w.t.TempDir()+"/data"
 	ctx, cancel := context.WithTimeout(w.t.Context(), 20*time.Second)
 	defer cancel()
 	if exec.CommandContext(ctx, tool, "snapshot", "restore", w.db, "--skip-hash-check", "--data-dir", to, "--name=m1",
@@ -399,7 +404,7 @@ func (w *wreck) startsInFull() bool { return w.serves(w.dir, "--force-new-cluste
 // serves tells whether stock etcd starts on a directory, and has all that clients wrote.
 func (w *wreck) serves(dir string, flags ...string) bool {
 	c := newCluster(w.t, w.r.bin)
-	check(w.t, os.Symlink(dir, c.data(1)))
+	testenv.Must(w.t, os.Symlink(dir, c.data(1)))
 	c.start(1, []int{1}, append(flags, "--heartbeat-interval=10", "--election-timeout=100")...)
 	ctx, cancel := context.WithTimeout(w.t.Context(), 30*time.Second)
 	defer cancel()
@@ -409,7 +414,7 @@ func (w *wreck) serves(dir string, flags ...string) bool {
 	go func() { _ = cmd.Wait(); cancel() }()
 	got := state{}
 	err := lab.Until(ctx, "etcd", func(ctx context.Context) error {
-		if open, _ := isListening(c.url(1, 12379)); !open {
+		if open, _ := lab.IsListening(ctx, testenv.Host{}, c.network+"1:12379"); !open {
 			return errors.New("closed")
 		}
 		client, err := c.dial(map[bool]string{true: "root"}[w.r.login])
@@ -425,14 +430,6 @@ func (w *wreck) serves(dir string, flags ...string) bool {
 	})
 	want, _ := w.r.at(w.r.revision)
 	return err == nil && maps.Equal(got, want)
-}
-
-func isListening(url string) (bool, error) {
-	conn, err := net.Dial("tcp", strings.TrimPrefix(url, "http://"))
-	if err != nil {
-		return false, err
-	}
-	return true, conn.Close()
 }
 
 func (r *recording) damageAnything(w *wreck) {

@@ -8,6 +8,7 @@ import (
 
 	clientv3 "go.etcd.io/etcd/client/v3"
 
+	"github.com/etcdrill/etcdrill/fixtures/testenv"
 	"github.com/etcdrill/etcdrill/lab/salvage"
 )
 
@@ -33,17 +34,10 @@ func TestForeignDatabaseBesideTheWALIsNotExact(t *testing.T) {
 		"only later updates":    {lost: foreignWrites, isGuarded: true},
 		"only later, other IDs": {lost: foreignWrites, hasOtherIDs: true},
 	}
-	for version, bin := range listVersions(t) {
-		for name, c := range cases {
-			t.Run(version+"/"+name, func(t *testing.T) {
-				t.Parallel()
-				c.try(t, bin)
-			})
-		}
-	}
+	tryOnVersions(t, cases, tryMixUp)
 }
 
-func (c mixUp) try(t *testing.T, bin string) {
+func tryMixUp(t *testing.T, bin string, c mixUp) {
 	t.Helper()
 	ours := startOne(newCluster(t, bin))
 	writes := c.listOurWrites()
@@ -66,7 +60,7 @@ func (c mixUp) try(t *testing.T, bin string) {
 	}
 
 	files := must(salvage.Open(t.Context(), []string{w.dir}, salvage.Options{}))(t)
-	defer func() { check(t, files.Close()) }()
+	defer func() { testenv.Must(t, files.Close()) }()
 	coverage := must(files.History(t.Context(), func(salvage.Change) error { return nil }))(t)
 	if !strings.Contains(fmt.Sprint(coverage.Notes), "two histories") {
 		t.Errorf("the history has no warning: %q", coverage.Notes)

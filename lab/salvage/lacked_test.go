@@ -6,13 +6,13 @@ import (
 	"fmt"
 	"maps"
 	"os"
-	"path/filepath"
 	"slices"
 	"testing"
 
 	"go.etcd.io/bbolt"
 	clientv3 "go.etcd.io/etcd/client/v3"
 
+	"github.com/etcdrill/etcdrill/fixtures/testenv"
 	"github.com/etcdrill/etcdrill/lab/salvage"
 )
 
@@ -53,16 +53,11 @@ func listHiddenWrites() map[string][]clientv3.Op {
 //test:needs old-etcds
 func TestRepeatedValueHidesNoOldLastPage(t *testing.T) {
 	t.Parallel()
-	for version, bin := range listVersions(t) {
-		for name, hidden := range listHiddenWrites() {
-			t.Run(version+"/"+name, func(t *testing.T) {
-				t.Parallel()
-				r := startOne(newCluster(t, bin))
-				r.do(append(putOldKeys(), clientv3.OpPut("heartbeat", "alive")))
-				r.tryOldLastPage(func() { r.do(hidden) })
-			})
-		}
-	}
+	tryOnVersions(t, listHiddenWrites(), func(t *testing.T, bin string, hidden []clientv3.Op) {
+		r := startOne(newCluster(t, bin))
+		r.do(append(putOldKeys(), clientv3.OpPut("heartbeat", "alive")))
+		r.tryOldLastPage(func() { r.do(hidden) })
+	})
 }
 
 func TestOldLastPageEndsWithADeletion(t *testing.T) {
@@ -108,26 +103,21 @@ func TestRepeatedValueHidesNoNewerLastPage(t *testing.T) {
 		"new values":     {clientv3.OpPut("new", "1"), clientv3.OpPut("new", "2"), beat},
 		"a deletion":     {beat, clientv3.OpDelete("old5")},
 	}
-	for version, bin := range listVersions(t) {
-		for name, newer := range cases {
-			t.Run(version+"/"+name, func(t *testing.T) {
-				t.Parallel()
-				r := startOne(newCluster(t, bin))
-				r.do(append(putOldKeys(), beat))
-				old := r.readDatabase()
-				r.do(newer)
-				mixed := setIndex(r.readDatabase(), old)
-				r.do([]clientv3.Op{clientv3.OpPut("late", "1"), changeAt(r.revision+1, clientv3.OpPut("late", "2"))})
-				r.kill()
+	tryOnVersions(t, cases, func(t *testing.T, bin string, newer []clientv3.Op) {
+		r := startOne(newCluster(t, bin))
+		r.do(append(putOldKeys(), beat))
+		old := r.readDatabase()
+		r.do(newer)
+		mixed := setIndex(r.readDatabase(), old)
+		r.do([]clientv3.Op{clientv3.OpPut("late", "1"), changeAt(r.revision+1, clientv3.OpPut("late", "2"))})
+		r.kill()
 
-				want, _ := r.at(r.revision)
-				a := r.salvageWith(mixed)
-				if got, _ := readSnapshot(t, a.File); !maps.Equal(got, want) || a.Exact {
-					t.Errorf("got  %q\nwant %q\n%+v", got, want, a)
-				}
-			})
+		want, _ := r.at(r.revision)
+		a := r.salvageWith(mixed)
+		if got, _ := readSnapshot(t, a.File); !maps.Equal(got, want) || a.Exact {
+			t.Errorf("got  %q\nwant %q\n%+v", got, want, a)
 		}
-	}
+	})
 }
 
 // An old branch page leads to all leaves but the last, and that has the rest of a transaction.
@@ -247,13 +237,9 @@ func tryLostLease(t *testing.T, bin string) {
 
 func editBucket(t *testing.T, database []byte, name string, edit func(*bbolt.Bucket) error) []byte {
 	t.Helper()
-	file := filepath.Join(t.TempDir(), "db")
-	check(t, os.WriteFile(file, database, 0o600))
-	db := must(bbolt.Open(file, 0o600, nil))(t)
-	check(t, db.Update(func(tx *bbolt.Tx) error { return edit(tx.Bucket([]byte(name))) }))
-	check(t, db.Update(func(*bbolt.Tx) error { return nil })) // so that the previous transaction is the same
-	check(t, db.Close())
-	return must(os.ReadFile(file))(t)
+	file := testenv.TempFile(t, "db", database)
+	testenv.UpdateDatabase(t, file, func(tx *bbolt.Tx) error { return edit(tx.Bucket([]byte(name))) })
+	return testenv.UpdateDatabase(t, file, func(*bbolt.Tx) error { return nil }) // so that the previous transaction is the same
 }
 
 // An old page of leases has one that root has revoked, so a replay accepts a put that etcd refused.
@@ -281,7 +267,7 @@ func TestLoginHidesNoRevokedLease(t *testing.T) {
 func (r *recording) salvageWith(database []byte) *salvage.Account {
 	w := r.copyMember(r.t, 1, false)
 	w.edit(w.wals[0], func(data []byte) []byte { return bytes.ReplaceAll(data, []byte("value 2"), []byte("garbage")) })
-	check(r.t, os.WriteFile(w.db, database, 0o600))
+	testenv.Must(r.t, os.WriteFile(w.db, database, 0o600))
 	return must(salvageFiles(r.t, 0, w.dir))(r.t)
 }
 

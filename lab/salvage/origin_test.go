@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 
@@ -81,11 +82,7 @@ func TestOneValueTiesNoSnapshotBeyondTheWAL(t *testing.T) {
 }
 
 func TestValuesWithoutASecondCopyAreUnconfirmed(t *testing.T) {
-	var all []*mvccpb.KeyValue
-	for revision := int64(2); revision <= 30; revision++ {
-		key := fmt.Append(nil, "key", revision)
-		all = append(all, &mvccpb.KeyValue{Key: key, Value: key, CreateRevision: revision, ModRevision: revision, Version: 1})
-	}
+	all := createKeys(30, 0)
 	member := filepath.Dir(makeWAL(t, all[10:]))
 	second := filepath.Join(t.TempDir(), "db")
 	database := makeDatabase(t, 0, all[:20]...)
@@ -106,12 +103,7 @@ func TestValuesWithoutASecondCopyAreUnconfirmed(t *testing.T) {
 }
 
 func TestWALSuppliesDamagedValues(t *testing.T) {
-	var all []*mvccpb.KeyValue
-	for revision := int64(2); revision <= 60; revision++ {
-		value := fmt.Appendf(nil, "value%d-%0400d", revision, 0)
-		all = append(all, &mvccpb.KeyValue{Key: fmt.Append(nil, "key", revision), Value: value,
-			CreateRevision: revision, ModRevision: revision, Version: 1})
-	}
+	all := createKeys(60, 400)
 	zero := func(data []byte, at int) { clear(data[at/snapshotPage*snapshotPage:][:snapshotPage]) }
 	flip := func(data []byte, at int) { data[at] ^= 1 }
 	for name, c := range map[string]struct {
@@ -146,13 +138,7 @@ func TestWALSuppliesDamagedValues(t *testing.T) {
 // A leaf of another time ends too early, and the next one is lost. The doubt must begin with the first missing revision.
 func TestLostPageHidesNoEarlierGap(t *testing.T) {
 	for missing := int64(20); missing < 30; missing++ {
-		var all []*mvccpb.KeyValue
-		for revision := int64(2); revision <= 60; revision++ {
-			if revision != missing {
-				all = append(all, &mvccpb.KeyValue{Key: fmt.Append(nil, "key", revision), Value: fmt.Appendf(nil, "value%d-%0400d", revision, 0),
-					CreateRevision: revision, ModRevision: revision, Version: 1})
-			}
-		}
+		all := slices.DeleteFunc(createKeys(60, 400), func(kv *mvccpb.KeyValue) bool { return kv.ModRevision == missing })
 		data := makeDatabase(t, 0, all...)
 		at := bytes.Index(data, fmt.Append(nil, "value", missing+1, "-"))
 		clear(data[at/snapshotPage*snapshotPage:][:snapshotPage])

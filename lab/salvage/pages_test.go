@@ -5,6 +5,7 @@ import (
 	"crypto/sha256"
 	"encoding/binary"
 	"errors"
+	"fmt"
 	"path/filepath"
 	"testing"
 
@@ -73,6 +74,15 @@ func makeDatabase(t *testing.T, compacted int64, keys ...*mvccpb.KeyValue) []byt
 		return all
 	})
 	return testenv.UpdateDatabase(t, path, func(*bbolt.Tx) error { return nil })
+}
+
+// createKeys creates a key at each revision from 2 to the last one. Its value has its revision, and is padded with so many digits.
+func createKeys(last int64, padding int) (all []*mvccpb.KeyValue) {
+	for revision := int64(2); revision <= last; revision++ {
+		all = append(all, &mvccpb.KeyValue{Key: fmt.Append(nil, "key", revision), Value: fmt.Appendf(nil, "value%d-%0*d", revision, padding, 0),
+			CreateRevision: revision, ModRevision: revision, Version: 1})
+	}
+	return all
 }
 
 func openDatabase(t *testing.T, data []byte, others ...string) *Files {

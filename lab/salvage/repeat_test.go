@@ -65,9 +65,7 @@ func TestRepeatedValueHidesNoRestore(t *testing.T) {
 	for _, repeat := range []struct{ values, at int }{{1, 0}, {1, 3}, {1, 6}, {1, 9}, {3, 0}, {3, 10}} {
 		t.Run(fmt.Sprint(repeat.values, " after ", repeat.at), func(t *testing.T) {
 			t.Parallel()
-			c := newCluster(t, embedded(t))
-			c.start(1, []int{1})
-			c.connect()
+			c := startOne(newCluster(t, embedded(t)))
 			beat := func() {
 				for i := range repeat.values {
 					must(c.client.Put(t.Context(), fmt.Sprint("heartbeat", i), "alive"))(t)
@@ -109,14 +107,7 @@ func TestRepeatedValueHidesNoRestore(t *testing.T) {
 //test:needs old-etcds
 func TestRefusedRepeatsHideNoRestore(t *testing.T) {
 	t.Parallel()
-	for version, bin := range listVersions(t) {
-		for name, hidden := range listHiddenWrites() {
-			t.Run(version+"/"+name, func(t *testing.T) {
-				t.Parallel()
-				tryHiddenRestore(t, bin, hidden)
-			})
-		}
-	}
+	tryOnVersions(t, listHiddenWrites(), tryHiddenRestore)
 }
 
 func tryHiddenRestore(t *testing.T, bin string, hidden []clientv3.Op) {

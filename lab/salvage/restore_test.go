@@ -8,6 +8,7 @@ import (
 
 	clientv3 "go.etcd.io/etcd/client/v3"
 
+	"github.com/etcdrill/etcdrill/fixtures/testenv"
 	"github.com/etcdrill/etcdrill/lab/exit"
 	"github.com/etcdrill/etcdrill/lab/salvage"
 )
@@ -15,9 +16,7 @@ import (
 // makeRestored returns a stopped cluster that was restored from origin. abandoned has a write that the restore gave up.
 func makeRestored(t *testing.T, guarded bool, flags ...string) (c *cluster, origin, abandoned string) {
 	t.Helper()
-	c = newCluster(t, embedded(t))
-	c.start(1, []int{1})
-	c.connect()
+	c = startOne(newCluster(t, embedded(t))).cluster
 	for i := range 5 {
 		must(c.client.Put(t.Context(), fmt.Sprint("old", i), "v"))(t)
 	}
@@ -69,7 +68,7 @@ func TestUnprovenOriginNeedsTheUsersWord(t *testing.T) {
 	}
 
 	files := must(salvage.Open(t.Context(), []string{wal}, salvage.Options{RestoredFrom: origin}))(t)
-	defer func() { check(t, files.Close()) }()
+	defer func() { testenv.Must(t, files.Close()) }()
 	if a := must(files.Save(t.Context(), t.TempDir()+"/saved.db", 0))(t); a.Exact || a.Keys != 25 {
 		t.Errorf("%+v", a)
 	}

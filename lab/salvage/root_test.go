@@ -4,7 +4,6 @@ import (
 	"bytes"
 	"encoding/binary"
 	"errors"
-	"fmt"
 	"path/filepath"
 	"slices"
 	"testing"
@@ -25,11 +24,7 @@ import (
 // An old page in the place of the root leads to a part of the keys. The others are found, or a doubt covers them.
 func TestStaleRootOfKeys(t *testing.T) {
 	const keys, last = 1000, 1001 // in a tree of three levels
-	var all []*mvccpb.KeyValue
-	for revision := int64(2); revision <= last; revision++ {
-		all = append(all, &mvccpb.KeyValue{Key: fmt.Append(nil, "key", revision), Value: bytes.Repeat([]byte("v"), 900),
-			CreateRevision: revision, ModRevision: revision, Version: 1})
-	}
+	all := createKeys(last, 890)
 	overwriteLast := func(tx *bbolt.Tx) error {
 		kv, err := proto.Marshal(&mvccpb.KeyValue{Key: all[keys-1].Key, CreateRevision: last, ModRevision: last + 1, Version: 2})
 		return errors.Join(err, tx.Bucket([]byte("key")).Put(encodeRevision(last+1, 0), kv))

@@ -15,6 +15,7 @@ import (
 	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
 	clientv3 "go.etcd.io/etcd/client/v3"
 
+	"github.com/etcdrill/etcdrill/fixtures/testenv"
 	"github.com/etcdrill/etcdrill/lab/etcd/datadir"
 	"github.com/etcdrill/etcdrill/lab/exit"
 	"github.com/etcdrill/etcdrill/lab/salvage"
@@ -40,7 +41,7 @@ func TestReplayIsExact(t *testing.T) {
 			r.random.Shuffle(len(revisions), func(i, j int) { revisions[i], revisions[j] = revisions[j], revisions[i] })
 			ways := map[salvage.Source]int{}
 			files := must(salvage.Open(t.Context(), []string{r.data(2), r.snapshots[0]}, salvage.Options{}))(t)
-			defer func() { check(t, files.Close()) }()
+			defer func() { testenv.Must(t, files.Close()) }()
 			for _, revision := range revisions[:tries] {
 				a := must(files.Save(t.Context(), filepath.Join(t.TempDir(), "saved.db"), revision))(t)
 				untrue, _ := r.judge(t, a)
@@ -63,7 +64,7 @@ func TestReplayIsExact(t *testing.T) {
 func (r *recording) checkHistory(t *testing.T, paths ...string) {
 	t.Helper()
 	files := must(salvage.Open(t.Context(), paths, salvage.Options{}))(t)
-	defer func() { check(t, files.Close()) }()
+	defer func() { testenv.Must(t, files.Close()) }()
 	i, users := 0, map[string]bool{}
 	coverage := must(files.History(t.Context(), func(c salvage.Change) error {
 		if e := r.events[i]; c.Revision != e.Kv.ModRevision || !bytes.Equal(c.Key, e.Kv.Key) || !bytes.Equal(c.Value, e.Kv.Value) ||
@@ -87,7 +88,7 @@ func (r *recording) checkGap(t *testing.T) {
 	paths := []string{r.snapshots[1]}
 	for m := 1; m <= 2; m++ {
 		w := r.copyMember(t, m, true)
-		check(t, os.Remove(w.db))
+		testenv.Must(t, os.Remove(w.db))
 		w.edit(w.wals[0], func(data []byte) []byte {
 			copy(data[bytes.Index(data, r.findValue(r.revision-60*int64(m)).Kv.Value):], "garbage")
 			return data
@@ -143,7 +144,7 @@ func TestWhatPeopleBring(t *testing.T) {
 	}
 	t.Run("directories and archives", func(t *testing.T) {
 		archive := t.TempDir() + "/backup.tgz"
-		check(t, exec.Command("tar", "-czSf", archive, "--exclude=*.tmp", "-C", r.dir, "m1").Run())
+		testenv.Must(t, exec.Command("tar", "-czSf", archive, "--exclude=*.tmp", "-C", r.dir, "m1").Run())
 		for _, path := range []string{r.data(1), r.data(1) + "/member/", r.data(1) + "/member/wal", archive} {
 			a := want(t, salvage.FromStart, true, true, path)
 			if w := (&wreck{t: t, r: r, db: a.File}); path == archive && !w.restoresInFull() {
@@ -224,9 +225,7 @@ func testRestoredCluster(t *testing.T, bin string, r *recording) {
 }
 
 func testCrashingRequest(t *testing.T, bin string) {
-	c := newCluster(t, bin)
-	c.start(1, []int{1})
-	c.connect()
+	c := startOne(newCluster(t, bin))
 	must(c.client.Put(t.Context(), "color", "blue"))(t)
 	if _, err := c.client.Txn(t.Context()).Then(clientv3.OpDelete("a", clientv3.WithFromKey()),
 		clientv3.OpPut("color", "", clientv3.WithIgnoreValue())).Commit(); err == nil || errors.Is(err, rpctypes.ErrDuplicateKey) {
@@ -249,7 +248,7 @@ func testAnyBytes(t *testing.T, r *recording, db string) {
 				at := random.IntN(len(data))
 				data[min(len(data)-1, []int{at, at/pageSize*pageSize + random.IntN(80)}[min(1, random.IntN(4))])] = byte(random.Uint32())
 			}
-			check(t, errors.Join(os.MkdirAll(filepath.Dir(dir+"/"+name), 0o700), os.WriteFile(dir+"/"+name, data, 0o600)))
+			testenv.Must(t, errors.Join(os.MkdirAll(filepath.Dir(dir+"/"+name), 0o700), os.WriteFile(dir+"/"+name, data, 0o600)))
 		}
 		if _, err := salvageFiles(t, 0, dir); err != nil && !errors.As(err, new(*exit.Error)) {
 			t.Error(err)

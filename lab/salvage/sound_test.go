@@ -15,6 +15,7 @@ import (
 	"go.etcd.io/raft/v3/raftpb"
 	"google.golang.org/protobuf/proto"
 
+	"github.com/etcdrill/etcdrill/fixtures/testenv"
 	"github.com/etcdrill/etcdrill/lab/etcd/datadir"
 	"github.com/etcdrill/etcdrill/lab/etcd/ondisk"
 	"github.com/etcdrill/etcdrill/lab/salvage"
@@ -87,16 +88,11 @@ func TestSoundDirectoryIsExactWhereverItsWALBegins(t *testing.T) {
 	} else {
 		maps.Copy(shapes, map[string]shape{"login": {login: true}, "repeats": {repeats: true}, "restored": {restored: true, guarded: true}})
 	}
-	for version, bin := range listVersions(t) {
-		for name, s := range shapes {
-			t.Run(version+"/"+name, func(t *testing.T) {
-				t.Parallel()
-				s.members = 1
-				s.requests = 320
-				record(t, bin, newRandom(t), s).tryPurges(t, cases)
-			})
-		}
-	}
+	tryOnVersions(t, shapes, func(t *testing.T, bin string, s shape) {
+		s.members = 1
+		s.requests = 320
+		record(t, bin, newRandom(t), s).tryPurges(t, cases)
+	})
 }
 
 func (r *recording) tryPurges(t *testing.T, cases int) {
@@ -107,7 +103,7 @@ func (r *recording) tryPurges(t *testing.T, cases int) {
 	tally := map[string]int{}
 	for range cases {
 		first := applied - r.random.Uint64N(1+r.random.Uint64N(applied-2))
-		check(t, os.WriteFile(w.wals[0], whole, 0o600))
+		testenv.Must(t, os.WriteFile(w.wals[0], whole, 0o600))
 		w.purge(func(e *raftpb.Entry) bool { return e.GetIndex() >= first })
 		t.Run(fmt.Sprint(first, " of ", applied), func(t *testing.T) { r.judgeSound(t, tally, w.dir) })
 	}

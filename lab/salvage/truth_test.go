@@ -13,6 +13,7 @@ import (
 	clientv3 "go.etcd.io/etcd/client/v3"
 	"google.golang.org/protobuf/proto"
 
+	"github.com/etcdrill/etcdrill/fixtures/testenv"
 	"github.com/etcdrill/etcdrill/lab/etcd/datadir"
 	"github.com/etcdrill/etcdrill/lab/salvage"
 )
@@ -46,10 +47,10 @@ func (r *recording) at(revision int64) (state, map[string]int64) {
 func readSnapshot(t testing.TB, file string) (s state, others string) {
 	t.Helper()
 	db := must(bbolt.Open(file, 0o600, &bbolt.Options{ReadOnly: true}))(t)
-	defer func() { check(t, db.Close()) }()
+	defer func() { testenv.Must(t, db.Close()) }()
 	s = state{}
 	var all []string
-	check(t, db.View(func(tx *bbolt.Tx) error {
+	testenv.Must(t, db.View(func(tx *bbolt.Tx) error {
 		_ = tx.Bucket([]byte("lease")).ForEach(func(id, _ []byte) error {
 			all = append(all, fmt.Sprint("lease ", int64(binary.BigEndian.Uint64(id))))
 			return nil

@@ -14,16 +14,6 @@ import (
 	"github.com/etcdrill/etcdrill/lab/undelete"
 )
 
-func (c cluster) planRevert(r undelete.Revert) *undelete.Plan {
-	c.t.Helper()
-	p, err := r.Plan(c.t.Context(), c.Env)
-	if err != nil {
-		c.t.Fatalf("%v\n%s", err, c.Notes())
-	}
-	c.t.Cleanup(func() { _ = p.Close() })
-	return p
-}
-
 func TestRevertWritesOnlyWhatThePlanHasSeen(t *testing.T) {
 	c := up(t)
 	c.Put(t, "shop/a", "1", "shop/b", "2", "shop/c", "3", "shop/revoked", "r", "shop/again", "4", "bank", "1")
@@ -32,9 +22,9 @@ func TestRevertWritesOnlyWhatThePlanHasSeen(t *testing.T) {
 	c.Put(t, "shop/a", "bad", "shop/b", "bad", "shop/new", "n", "shop/again", "bad", "bank", "2")
 	c.compact()
 
-	p := c.planRevert(shop)
+	p := c.prepare(&shop)
 	c.Put(t, "shop/b", "meanwhile")
-	if c.code(p) == c.code(c.planRevert(shop)) {
+	if c.code(p) == c.code(c.prepare(&shop)) {
 		t.Error("the code doesn't cover the values that are given up")
 	}
 	c.apply(p)
@@ -45,7 +35,7 @@ func TestRevertWritesOnlyWhatThePlanHasSeen(t *testing.T) {
 	c.Has(t, "bank", "2")
 
 	shop.DeleteNewer = true
-	again := c.planRevert(shop)
+	again := c.prepare(&shop)
 	c.apply(again)
 	c.Has(t, "shop/new", "")
 	if p.IsComplete() || !again.IsComplete() {
@@ -71,7 +61,7 @@ func TestRevertOfObjectsKeepsIdentitiesAndSecrets(t *testing.T) {
 	c.do(object(web, "", `"replicas": 0`), object("secrets/shop/s", "", `"password": "battery"`), recreated("uid-2", "bad"),
 		object("replicasets/shop/web-1", ownedBy(web), `"replicas": 0`), object("persistentvolumeclaims/shop/data", "", `"volumeName": "a"`))
 
-	p := c.planRevert(undelete.Revert{Namespace: "shop", To: fmt.Sprint(good)})
+	p := c.prepare(&undelete.Revert{Namespace: "shop", To: fmt.Sprint(good)})
 	var shown []string
 	for _, k := range p.Keys {
 		shown = append(shown, k.Difference...)
@@ -102,13 +92,7 @@ func TestRevertGivesAKeyItsLeaseOrNamesIt(t *testing.T) {
 	leases := map[string]clientv3.LeaseID{}
 	var good int64
 	for _, key := range []string{"alive", "ended", "ending", "held"} {
-		c.Client(t, func(ctx context.Context, cli *clientv3.Client) error {
-			lease, err := cli.Grant(ctx, 600)
-			if err == nil {
-				leases[key] = lease.ID
-			}
-			return err
-		})
+		leases[key] = c.grant()
 		good = c.do(clientv3.OpPut("app/"+key, "good", clientv3.WithLease(leases[key])))
 	}
 	revoke := func(key string) {
@@ -125,7 +109,7 @@ func TestRevertGivesAKeyItsLeaseOrNamesIt(t *testing.T) {
 	if err != nil || len(report.Overwrites) != 1 || report.Overwrites[0].From != good+1 {
 		t.Errorf("history doesn't offer the revert: %+v, %v", report, err)
 	}
-	p := c.planRevert(undelete.Revert{Prefix: "app/", To: fmt.Sprint(good)})
+	p := c.prepare(&undelete.Revert{Prefix: "app/", To: fmt.Sprint(good)})
 	c.shows(p, "app/alive", "lease: (none) -> ")
 	c.leavesOut(p, "app/ended", "has ended")
 	c.leavesOut(p, "app/held", "running client")
@@ -154,7 +138,7 @@ func TestObjectsReturnWithNewGenerationsAndTheirPorts(t *testing.T) {
 	c.Put(t, "/registry/secrets/shop/s", "k8s:enc:kms:v2:k:bad")
 	c.remove("services/specs/shop/a", "services/specs/shop/b", "deployments/shop/web")
 
-	p := c.planRevert(undelete.Revert{Namespace: "shop", To: fmt.Sprint(good)})
+	p := c.prepare(&undelete.Revert{Namespace: "shop", To: fmt.Sprint(good)})
 	c.shows(p, "services/shop/a", "node port 30001: reserved")
 	c.shows(p, "services/shop/a", "cluster IP 10.0.0.1: free")
 	c.shows(p, "secrets/shop/s", "old bytes")
@@ -172,7 +156,7 @@ func TestRevertTakesASingleKey(t *testing.T) {
 	c.do(clientv3.OpPut("size", "2"), clientv3.OpPut("sizes", "2"), clientv3.OpDelete("a/", clientv3.WithPrefix()))
 	for _, key := range []string{"size", "a/b"} {
 		r := undelete.Revert{Object: key, To: fmt.Sprint(good)}
-		if p := c.planRevert(r); r.Valid() != nil || len(p.Keys) != 1 || p.Keys[0].Key.Key != key {
+		if p := c.prepare(&r); r.Valid() != nil || len(p.Keys) != 1 || p.Keys[0].Key.Key != key {
 			t.Errorf("%s: %v, %+v", key, r.Valid(), p.Keys)
 		}
 	}
@@ -191,7 +175,7 @@ func TestRevertListsWhatItLeavesToKubernetes(t *testing.T) {
 	release("bad")
 	c.remove("crd.projectcalico.org/ipamhandles/good")
 
-	p := c.planRevert(undelete.Revert{All: true, DeleteNewer: true, To: fmt.Sprint(good)})
+	p := c.prepare(&undelete.Revert{All: true, DeleteNewer: true, To: fmt.Sprint(good)})
 	c.leavesOut(p, "deployments/shop/web", "spec.selector")
 	c.leavesOut(p, "endpoints/shop/web", "its controller")
 	c.leavesOut(p, "ipamblocks.crd.projectcalico.org/b", "in use now")

@@ -9,10 +9,12 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	clientv3 "go.etcd.io/etcd/client/v3"
 
 	"github.com/etcdrill/etcdrill/drivers/local/labtest"
+	"github.com/etcdrill/etcdrill/fixtures/testenv"
 	"github.com/etcdrill/etcdrill/lab"
 	"github.com/etcdrill/etcdrill/lab/backup"
 	"github.com/etcdrill/etcdrill/lab/gate"
@@ -48,6 +50,13 @@ func (c cluster) do(ops ...clientv3.Op) (revision int64) {
 	return revision
 }
 
+func (c cluster) grant() clientv3.LeaseID {
+	c.t.Helper()
+	lease, err := labtest.Connect(c.t, c.Cluster).Grant(testenv.Within(c.t, 30*time.Second), 600)
+	testenv.Must(c.t, err)
+	return lease.ID
+}
+
 func deleteAll(prefix string) clientv3.Op { return clientv3.OpDelete(prefix, clientv3.WithPrefix()) }
 
 func (c cluster) compact() {
@@ -72,14 +81,25 @@ func (c cluster) loseWAL() {
 	}
 }
 
-// plan wants these keys or objects, in this order.
-func (c cluster) plan(r undelete.Request, want ...string) *undelete.Plan {
+type planner interface {
+	Plan(context.Context, *lab.Env) (*undelete.Plan, error)
+}
+
+// prepare makes the plan of an undelete or a revert.
+func (c cluster) prepare(r planner) *undelete.Plan {
 	c.t.Helper()
 	p, err := r.Plan(c.t.Context(), c.Env)
 	if err != nil {
 		c.t.Fatalf("%v\n%s", err, c.Notes())
 	}
 	c.t.Cleanup(func() { _ = p.Close() })
+	return p
+}
+
+// plan wants these keys or objects, in this order.
+func (c cluster) plan(r undelete.Request, want ...string) *undelete.Plan {
+	c.t.Helper()
+	p := c.prepare(&r)
 	var got []string
 	for _, k := range p.Keys {
 		got = append(got, k.String())
@@ -124,13 +144,7 @@ func TestOnlyTheAccidentIsUndone(t *testing.T) {
 	c, shop := up(t), undelete.Request{Prefix: "shop/"}
 	c.refuses(shop, "found no deletion")
 	c.Put(t, "shop/a", "old", "shop/a", "a\x00\xff", "shop/b", "b", "shop/c", "c", "shop/d", "d", "shop/revoked", "r", "shop2/a", "x")
-	c.Client(t, func(ctx context.Context, cli *clientv3.Client) error {
-		lease, err := cli.Grant(ctx, 600)
-		if err == nil {
-			_, err = cli.Put(ctx, "shop/lock", "held", clientv3.WithLease(lease.ID))
-		}
-		return err
-	})
+	c.do(clientv3.OpPut("shop/lock", "held", clientv3.WithLease(c.grant())))
 	first := c.do(clientv3.OpDelete("shop/revoked"))
 	c.do(deleteAll("shop"), clientv3.OpPut("shop/b", "new"), clientv3.OpPut("shop/temporary", "t"), clientv3.OpDelete("shop/temporary"))
 	_, err := shop.Plan(t.Context(), c.Env)
