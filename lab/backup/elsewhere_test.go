@@ -71,6 +71,43 @@ func (f failing) Put(ctx context.Context, p string, mode fs.FileMode, from io.Re
 	return f.Host.Put(ctx, p, mode, from)
 }
 
+// cutOff is a host that loses its connection in the middle of a snapshot.
+type cutOff struct{ lab.Host }
+
+func (c cutOff) Get(ctx context.Context, p string, to io.Writer) error {
+	data, err := lab.ReadFile(ctx, c.Host, p)
+	if err != nil {
+		return err
+	}
+	if strings.HasSuffix(p, ".json") {
+		_, err = to.Write(data)
+		return err
+	}
+	_, err = to.Write(data[:len(data)/2])
+	return errors.Join(err, errors.New("connection lost"))
+}
+
+func TestBrokenDownloadIsNoDamagedSnapshot(t *testing.T) {
+	t.Parallel()
+	e := up(t, 1)
+	host := e.Nodes[0].Host
+	e.InventoryHost = func(string) (lab.Host, error) { return cutOff{host}, nil }
+	for _, compress := range []bool{false, true} {
+		dir := filepath.Join(host.Dir(), fmt.Sprint("compress-", compress))
+		_, _, err := (&backup.SaveSnapshot{Store: dir, NoBoot: true, Compress: compress}).Do(t.Context(), e)
+		testenv.Must(t, err)
+		store, err := backup.OpenStore(e, "ssh://rack1"+dir)
+		testenv.Must(t, err)
+		saved, err := store.Find(t.Context(), backup.OfData, backup.Latest)
+		testenv.Must(t, err)
+
+		_, _, err = saved.Open(t.Context(), "")
+		if lab.VerdictOf(err) != lab.Error || !strings.Contains(err.Error(), "connection lost") {
+			t.Errorf("%s: got %v, want the error of the connection", saved.File, err)
+		}
+	}
+}
+
 func TestStoreOnHost(t *testing.T) {
 	t.Parallel()
 	e := up(t, 1)

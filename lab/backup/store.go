@@ -336,21 +336,37 @@ func (e Entry) Open(ctx context.Context, identity string) (file string, done fun
 		return "", nil, err
 	}
 	defer in.Close()
-	r, err := Unpacked("snapshot", name, in, identity)
+	transfer := &watchedReader{Reader: in}
+	r, err := Unpacked("snapshot", name, transfer, identity)
 	if err != nil {
-		return "", nil, err
+		return "", nil, cmp.Or(transfer.err, err)
 	}
+	isPacked := !strings.HasSuffix(name, dataExt)
 	file, err = fill(e.store.scratch(), func(out *os.File) error {
 		_, err := io.Copy(io.MultiWriter(out, lab.CountBytes(ctx, 0)), r)
-		if err != nil && r != in && ctx.Err() == nil {
+		if err != nil && isPacked && ctx.Err() == nil {
 			err = notWhole("snapshot", name, err)
 		}
-		return err
+		return cmp.Or(transfer.err, err)
 	})
 	if err != nil {
 		return "", nil, err
 	}
 	return file, func() error { return remove(file) }, nil
+}
+
+// watchedReader remembers why reading has failed. A transfer that breaks off says nothing about the file.
+type watchedReader struct {
+	io.Reader
+	err error
+}
+
+func (w *watchedReader) Read(p []byte) (int, error) {
+	n, err := w.Reader.Read(p)
+	if err != nil && !errors.Is(err, io.EOF) {
+		w.err = err
+	}
+	return n, err
 }
 
 // remove deletes a file of this machine that may be gone already.
