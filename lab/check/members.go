@@ -99,7 +99,7 @@ func (m *Members) Holds(ctx context.Context, e *lab.Env) error {
 		if err != nil {
 			return err
 		}
-		was := findClusterID(then)
+		was := etcd.ClusterID(then)
 		if was == "" {
 			return fmt.Errorf("no member had reported its cluster id right before the last break")
 		}
@@ -414,15 +414,4 @@ func (l *Listing) expectRefusal(ctx context.Context, e *lab.Env) error {
 			return err
 		}
 	}
-}
-
-// findClusterID returns the cluster id, or an empty string if no member
-// answered.
-func findClusterID(look []lab.Status) string {
-	for _, s := range look {
-		if s.Up {
-			return s.Cluster
-		}
-	}
-	return ""
 }

@@ -102,6 +102,11 @@ func TestStatusesCountOnlyMembersThatAnswer(t *testing.T) {
 		l.m3.stop()
 		l.cannotTell("revision equal=true", "only removed")
 
+		l = newLab("m1 was in another cluster before the fault")
+		l.StatusesBefore[0].Cluster = "2"
+		l.StatusesBefore[0].Absent = true
+		l.fails("members cluster=other")
+
 		l = newLab("m3 is down")
 		l.m3.stop()
 		l.passes("members healthy=2 cluster=same", "!Served")
