@@ -45,6 +45,17 @@ func (c Cause) IsData() bool { return c.Kind != "" && c.row().fix == nil }
 // IsDamage tells whether etcd can't even read the data, so that it is no base for a new cluster.
 func (c Cause) IsDamage() bool { return c.row().damage }
 
+// DeniesListing tells that etcd could not even look into its data directory.
+func (c Cause) DeniesListing(dir string) bool {
+	isOld := strings.HasSuffix(c.Line, "error listing data dir: "+dir) // etcd 3.4 doesn't say why
+	return isOld || strings.HasSuffix(c.Line, "failed to list data directory: open "+dir+": permission denied")
+}
+
+// Denies tells that etcd could not list or create its data directory.
+func (c Cause) Denies(dir string) bool {
+	return c.DeniesListing(dir) || strings.Contains(c.Line, dir+": permission denied")
+}
+
 // String is the cause as a part of a sentence, with etcd's own words.
 func (c Cause) String() string {
 	switch {

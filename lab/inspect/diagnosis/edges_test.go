@@ -213,6 +213,16 @@ func TestAdviceNamesTheRightMemberAndPlace(t *testing.T) {
 	check("the settings that it knows", ReadUpgrades(t.Context(), s.Hosts[1:2], []lab.Host{way}), "Args:[a:b]")
 }
 
+func TestAMissingDataDirectoryGetsNoNewOwner(t *testing.T) {
+	check := ruletest.Phrases(t)
+	s := newRuleSite().wiped(3)
+	s.m3.Cause = cause.Cause{Kind: cause.Permission, Line: "fatal: error listing data dir: /var/lib/etcd"}
+	check("in the words of etcd 3.4", s.diagnose(), "[Rebuild]", "!chown")
+	s.m3.Cause.Line = "open /key: permission denied"
+	s.m3.CauseIsGone = true
+	check("after the fix of another file", s.diagnose(), "seems to be fixed", "!chown")
+}
+
 func TestANodeOutsideTheMemberListCountsOnlyInASplitBrain(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		discover := func(third lab.Status) string {

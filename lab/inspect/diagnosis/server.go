@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"path"
 	"slices"
-	"strings"
 
 	"github.com/etcdrill/etcdrill/lab"
 	"github.com/etcdrill/etcdrill/lab/etcd"
@@ -64,9 +63,9 @@ func (s server) isCauseGone() bool {
 	return wasRefused && isAccepted
 }
 
-// fixCause is empty if etcd only could not create its data directory. Whatever gives it data does that.
+// fixCause is empty if a server without data lacks no permission but that for its data directory. Whatever gives it data creates that.
 func (s server) fixCause() []lab.Advice {
-	if s.Cause.Kind == cause.Permission && s.DataState() == survey.NoData && strings.Contains(s.Cause.Line, s.DataDir+": permission denied") {
+	if s.Cause.Kind == cause.Permission && s.DataState() == survey.NoData && (s.CauseIsGone || s.Cause.Denies(s.DataDir)) {
 		return nil
 	}
 	return s.Cause.Fix(s.DataDir, s.User)
