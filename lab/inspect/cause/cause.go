@@ -3,6 +3,7 @@
 package cause
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"regexp"
@@ -29,9 +30,6 @@ type Cause struct {
 func (c Cause) IsFound() bool { return c != Cause{} }
 
 func (c Cause) row() row {
-	if c.Kind == "" {
-		return row{}
-	}
 	all := table()
 	if at := slices.IndexFunc(all, func(r row) bool { return r.kind == c.Kind }); at >= 0 {
 		return all[at]
@@ -44,6 +42,15 @@ func (c Cause) IsData() bool { return c.Kind != "" && c.row().fix == nil }
 
 // IsDamage tells whether etcd can't even read the data, so that it is no base for a new cluster.
 func (c Cause) IsDamage() bool { return c.row().damage }
+
+// Subject is what etcd's line blames: the address that is in use, the unknown flag without its dashes, or the variable that a flag
+// shadows. It is empty for any other cause.
+func (c Cause) Subject() string {
+	if named := regexp.MustCompile(c.row().subject).FindStringSubmatch(c.Line); len(named) > 1 {
+		return named[1]
+	}
+	return ""
+}
 
 // DeniesListing tells that etcd could not even look into its data directory.
 func (c Cause) DeniesListing(dir string) bool {
@@ -77,9 +84,7 @@ func (c Cause) describe() string {
 // Fix lists what to do on the host before the member starts. It is
 // empty if the cause is unknown, or in the data. user is the one that etcd runs as, if that is known.
 func (c Cause) Fix(dataDir, user string) []lab.Advice {
-	if user == "" {
-		user = "USER"
-	}
+	user = cmp.Or(user, "USER")
 	owner := lab.Quote([]string{user})
 	if strings.Trim(user, "0123456789") != "" { // chown finds the login group only of a name.
 		owner += ":"

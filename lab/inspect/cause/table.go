@@ -40,6 +40,7 @@ type row struct {
 	// doesn't answer. Some causes are also found in the files, see fromFiles.
 	fatal, waiting []string
 	says           string
+	subject        string // an expression whose group is Cause.Subject
 	// fix is what to do on the host, with or without a quorum. After that the member starts with its data.
 	// A line that begins with # is for people. {data} is the data directory, {user} the user of etcd, {path} Cause.Path.
 	// Without a fix, the member needs the data of another one.
@@ -74,7 +75,7 @@ func table() []row {
 		says: "another process has locked its data",
 		fix:  []lab.Advice{lab.Script("fuser -v {data}/member/snap/db {data}/member/wal/*.wal"), lab.Comment("stop the other process")},
 	}, {
-		kind: PortInUse, fatal: []string{"address already in use"},
+		kind: PortInUse, fatal: []string{"address already in use"}, subject: `listen tcp (\S+): bind`,
 		says: "another process is listening on its port",
 		fix:  []lab.Advice{lab.Script("ss -ltnp"), lab.Comment("stop the process that holds the port")},
 	}, {
@@ -91,14 +92,14 @@ func table() []row {
 		fix: lab.Comments("all members must trust the CA of each peer certificate, which must be currently valid " +
 			"and include its host's address"),
 	}, {
-		kind: UnknownFlag, fatal: []string{"flag provided but not defined"},
+		kind: UnknownFlag, fatal: []string{"flag provided but not defined"}, subject: `not defined: -+([\w-]+)`,
 		says: "this version of etcd doesn't have one of its flags",
 		fix: lab.Comments("remove the flag. If it begins with experimental-, this version may have it without that " +
 			"prefix, or as a feature gate"),
 	}, {
 		kind: BadSetting, fatal: []string{"conflicting environment variable", "invalid value ", "invalid boolean value ", "failed to verify flags", "error verifying flags"},
-		says: "one of its settings is invalid",
-		fix:  lab.Comments("correct the setting that etcd names. It can be a flag or an environment variable, but not both"),
+		says: "one of its settings is invalid", subject: `conflicting environment variable.*\b(ETCD_\w+)`,
+		fix: lab.Comments("correct the setting that etcd names. It can be a flag or an environment variable, but not both"),
 	}, {
 		kind: TooOld, fatal: []string{"cluster cannot be downgraded", "invalid downgrade; server version is", "Failed to validate schema", "cannot downgrade storage"},
 		says: "its etcd is older than its data",

@@ -5,7 +5,6 @@ import (
 	"context"
 	"net/netip"
 	"path"
-	"regexp"
 	"strconv"
 	"strings"
 
@@ -15,8 +14,19 @@ import (
 	"github.com/etcdrill/etcdrill/lab/versions"
 )
 
-// isCauseGone tests the cause of the last failed start again. The log stays the same until the next start, which may be
-// unsafe without a repair. What can't be tested is not gone.
+// retestCause tests the cause of the last failed start again. The log stays the same until the next start, which may be
+// unsafe without a repair. What can't be tested is neither gone nor seen to remain.
+func (s *Server) retestCause(ctx context.Context, h lab.Host) {
+	if s.Cause.Kind == cause.BadSetting {
+		isShadowed, isKnown := s.isStillShadowed()
+		s.causeRemains = isShadowed
+		s.CauseIsGone = isKnown && !isShadowed
+		return
+	}
+	s.causeRemains = s.Cause.Kind == cause.NoBinary && s.lacksBinary
+	s.CauseIsGone = s.isCauseGone(ctx, h)
+}
+
 func (s *Server) isCauseGone(ctx context.Context, h lab.Host) bool {
 	switch s.Cause.Kind {
 	case cause.PortInUse:
@@ -24,9 +34,6 @@ func (s *Server) isCauseGone(ctx context.Context, h lab.Host) bool {
 	case cause.UnknownFlag:
 		hidesNoFlags := len(s.Mounts) > 0 || s.ReadInstalledRelease(ctx, h) != "" // a script may add some
 		return hidesNoFlags && s.isFlagRemoved()
-	case cause.BadSetting:
-		isShadowed, isKnown := s.isStillShadowed()
-		return isKnown && !isShadowed
 	case cause.NoBinary:
 		return strings.Contains(s.Cause.Line, s.Binary+": ") && s.ReadInstalledRelease(ctx, h) != ""
 	case cause.TooOld:
@@ -45,11 +52,7 @@ func (s *Server) isPortFreed(ctx context.Context, h lab.Host) bool {
 	if s.Supervision.OwnAddresses {
 		return false
 	}
-	taken := regexp.MustCompile(`listen tcp (\S+): bind`).FindStringSubmatch(s.Cause.Line)
-	if taken == nil {
-		return false
-	}
-	address, err := netip.ParseAddrPort(taken[1])
+	address, err := netip.ParseAddrPort(s.Cause.Subject())
 	if err != nil || address.Addr().IsUnspecified() { // then a listener at any address may be in the way
 		return false
 	}
@@ -58,10 +61,10 @@ func (s *Server) isPortFreed(ctx context.Context, h lab.Host) bool {
 }
 
 func (s *Server) isFlagRemoved() bool {
-	named := regexp.MustCompile(`not defined: -+([\w-]+)`).FindStringSubmatch(s.Cause.Line)
+	flag := s.Cause.Subject()
 	command := strings.Join(s.Argv, " ")
 	isKnown := command != "" && !strings.Contains(command, unknownMark) && !s.Supervision.Immutable
-	return named != nil && isKnown && !strings.Contains(command, "-"+named[1])
+	return flag != "" && isKnown && !strings.Contains(command, "-"+flag)
 }
 
 // asItsUser begins a script whose first argument is the user of a server.

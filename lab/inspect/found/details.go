@@ -224,7 +224,7 @@ func (s *Server) readCause(ctx context.Context, h lab.Host) {
 	if s.Data == survey.Present {
 		s.NoteGap(s.ReadFiles(ctx, s.Node(h)))
 	}
-	s.CauseIsGone = s.isCauseGone(ctx, h)
+	s.retestCause(ctx, h)
 	s.Restarting = s.Restarting || s.Starting && s.Cause.IsFound()
 }
 

@@ -143,6 +143,7 @@ type Server struct {
 
 	supervisor      LogReader
 	hasReadVolatile bool
+	causeRemains    bool               // the host still shows what made its last start fail
 	lacksBinary     bool               // its host can't run that file. Its unit may see other files
 	env             []string           // beside Argv
 	typed           survey.ClientFiles // with --cert and --key

@@ -2,9 +2,7 @@ package found
 
 import (
 	"context"
-	"regexp"
 	"slices"
-	"strings"
 
 	"github.com/etcdrill/etcdrill/lab"
 	"github.com/etcdrill/etcdrill/lab/etcd/settings"
@@ -27,34 +25,28 @@ func (s *Server) FindObstacle(ctx context.Context, h lab.Host) (Obstacle, error)
 		if err := s.readMessages(ctx, h); err != nil {
 			return Obstacle{}, err
 		}
-		s.CauseIsGone = s.isCauseGone(ctx, h)
+		s.retestCause(ctx, h)
 	}
 
 	kinds := []cause.Kind{cause.NoBinary, cause.UnknownFlag, cause.BadSetting, cause.Certificate, cause.PortInUse, cause.AddressGone}
 	if s.CauseIsGone || !slices.Contains(kinds, s.Cause.Kind) {
 		return Obstacle{}, nil
 	}
-	isShadowed, _ := s.isStillShadowed()
-	stillLacksBinary := s.Cause.Kind == cause.NoBinary && s.lacksBinary
-	return Obstacle{Cause: s.Cause, IsCertain: s.Restarting || isShadowed || stillLacksBinary}, nil
+	return Obstacle{Cause: s.Cause, IsCertain: s.Restarting || s.causeRemains}, nil
 }
 
 // isStillShadowed is about a start that has failed because a setting was both a variable and a flag.
 func (s *Server) isStillShadowed() (isShadowed, isKnown bool) {
-	named := regexp.MustCompile(`conflicting environment variable.*\b(ETCD_\w+)`).FindStringSubmatch(s.Cause.Line)
-	if named == nil {
-		return false, false
-	}
+	variable := s.Cause.Subject()
 	flags, err := settings.ParseFlags(s.Argv)
 	knowsFlags := err == nil && len(s.Argv) > 0
 	isWrapped := len(s.Files) > 0 || len(s.Mounts) > 0 || s.Supervision.HiddenSettings // Scripts and images add variables.
-	if !knowsFlags || isWrapped {
+	if variable == "" || !knowsFlags || isWrapped {
 		return false, false
 	}
 
-	isSet := slices.ContainsFunc(s.env, func(entry string) bool { return strings.HasPrefix(entry, named[1]+"=") })
 	for flag := range flags {
-		if isSet && settings.VariableOf(flag) == named[1] {
+		if settings.VariableOf(flag) == variable && hasVariable(s.env, variable) {
 			return true, true
 		}
 	}

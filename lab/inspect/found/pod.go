@@ -73,7 +73,7 @@ func (s Command) ExpandAsKubelet(text string) string {
 		switch {
 		case v == "$$":
 			return "$"
-		case slices.ContainsFunc(s.Env, func(e string) bool { return strings.HasPrefix(e, name+"=") }):
+		case hasVariable(s.Env, name):
 			return s.Variable(name)
 		}
 		return v

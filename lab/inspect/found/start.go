@@ -39,6 +39,10 @@ func (s Command) Variable(name string) string {
 	return ""
 }
 
+func hasVariable(env []string, name string) bool {
+	return slices.ContainsFunc(env, func(entry string) bool { return strings.HasPrefix(entry, name+"=") })
+}
+
 // replaceVariables replaces variables in a command as systemd does: $NAME as a word of its own stands
 // for several words, and ${NAME} is a part of one.
 func (s Command) replaceVariables(words []string) []string {
