@@ -122,7 +122,7 @@ func (s server) expects(other server) bool {
 		urls = slices.DeleteFunc(urls, address.IsLocalURL)
 	}
 	if other.Problem != "" {
-		return other.Unit == s.Unit && isAt(*other.host, urls)
+		return other.Unit == s.Unit && other.host.IsAt(urls)
 	}
 	_, listed := other.FindListed([]etcd.Listed{{PeerURLs: urls}})
 	return listed
@@ -150,13 +150,11 @@ func (c *cluster) isLearner(s server) bool {
 
 // isListed tells whether a server that should run knows another one as a member of its cluster.
 func isListed(hosts []found.Host, s *found.Server) bool {
-	for _, h := range hosts {
-		for _, o := range h.Servers {
-			listed, _ := s.FindListed(o.Members)
-			isMember := o.Cluster == s.Cluster && listed.HexID() == s.Member
-			if o.Wanted && o.Member != s.Member && isMember && !hasSuccessor(hosts, s) {
-				return true
-			}
+	for _, o := range found.ListServers(hosts) {
+		listed, _ := s.FindListed(o.Members)
+		isMember := o.Cluster == s.Cluster && listed.HexID() == s.Member
+		if o.Wanted && o.Member != s.Member && isMember && !hasSuccessor(hosts, s) {
+			return true
 		}
 	}
 	return false
@@ -164,16 +162,14 @@ func isListed(hosts []found.Host, s *found.Server) bool {
 
 // hasSuccessor tells that something else starts the member now.
 func hasSuccessor(hosts []found.Host, s *found.Server) bool {
-	return slices.ContainsFunc(hosts, func(h found.Host) bool {
-		return slices.ContainsFunc(h.Servers, func(o *found.Server) bool { return o.Wanted && o.Member == s.Member })
-	})
+	return slices.ContainsFunc(found.ListServers(hosts), func(o *found.Server) bool { return o.Wanted && o.Member == s.Member })
 }
 
 // findServer finds the server of a member; nil if it is on none of the hosts.
 func (c *cluster) findServer(m etcd.Listed) *server {
 	for i, s := range c.servers {
 		listed, _ := s.FindListed(c.members)
-		if listed.ID == m.ID || s.Member == "" && s.Problem != "" && isAt(*s.host, m.PeerURLs) {
+		if listed.ID == m.ID || s.Member == "" && s.Problem != "" && s.host.IsAt(m.PeerURLs) {
 			return &c.servers[i]
 		}
 	}
@@ -189,14 +185,9 @@ func (c *cluster) findHost(hosts []found.Host, m etcd.Listed) *found.Host {
 			urls = append(urls, s.host.Resolve(u))
 		}
 	}
-	at := slices.IndexFunc(hosts, func(h found.Host) bool { return isAt(h, urls) })
+	at := slices.IndexFunc(hosts, func(h found.Host) bool { return h.IsAt(urls) })
 	if at < 0 {
 		return nil
 	}
 	return &hosts[at]
-}
-
-// isAt tells whether one of the URLs is that of a host.
-func isAt(h found.Host, urls []string) bool {
-	return slices.ContainsFunc(urls, func(u string) bool { at, _ := found.HasAddress([]found.Host{h}, u); return at })
 }

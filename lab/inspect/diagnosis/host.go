@@ -24,7 +24,7 @@ func explainUnreadable(h *found.Host, clusters []*cluster) Finding {
 	f := newFinding(Unknown, h.Name, "can't be read: "+h.Problem, fix, unreachable)
 	for _, c := range clusters {
 		for _, m := range c.members {
-			if isAt(*h, m.PeerURLs) && c.isUnreached(m) {
+			if h.IsAt(m.PeerURLs) && c.isUnreached(m) {
 				f.Urgency = Now
 				f.What += fmt.Sprintf(". Its member %s does not answer the other members either", m.Name)
 			}
@@ -174,11 +174,9 @@ func adviseEndpoints(h *found.Host, all []found.Host) []lab.Advice {
 	if len(right) > 1 {
 		right = right[:1]
 	}
-	for _, other := range all {
-		for _, s := range other.Servers {
-			if len(h.Servers) == 0 && s.Use == found.UseKubernetes && s.Settings.All["advertise-client-urls"] != "" {
-				right = append(right, s.Settings.All["advertise-client-urls"])
-			}
+	for _, s := range found.ListServers(all) {
+		if len(h.Servers) == 0 && s.Use == found.UseKubernetes && s.Settings.All["advertise-client-urls"] != "" {
+			right = append(right, s.Settings.All["advertise-client-urls"])
 		}
 	}
 	switch {

@@ -188,7 +188,7 @@ func (c *cluster) explainBlocked(s server) []Finding {
 			listed, _ := peer.FindListed(s.Members)
 			listens := peer.IsReachable() && reach == found.Closed
 			wasTested := slices.ContainsFunc(s.Links, func(l survey.Link) bool { return l.To == peer.host.Name })
-			ownsURL := slices.Contains(listed.PeerURLs, u) && isAt(*peer.host, []string{u})
+			ownsURL := slices.Contains(listed.PeerURLs, u) && peer.host.IsAt([]string{u})
 			isFiltered := listens || reach == found.Silent
 			return ownsURL && isFiltered && !wasTested
 		})

@@ -67,14 +67,12 @@ func (p Hosts) newClients() *lab.Cluster { return found.NewClients(p.Login) }
 
 // wantOnlyCluster makes stopped units count that don't start at boot, if the hosts have nothing else that could be meant.
 func wantOnlyCluster(hosts []found.Host) {
-	var servers []*found.Server
 	for _, h := range hosts {
 		if h.Product != nil || slices.ContainsFunc(h.Servers, func(s *found.Server) bool { return s.Wanted }) {
 			return
 		}
-		servers = append(servers, h.Servers...)
 	}
-	for _, s := range servers {
+	for _, s := range found.ListServers(hosts) {
 		s.Wanted = true
 	}
 }

@@ -2,12 +2,12 @@ package diagnosis
 
 import (
 	"fmt"
-	"slices"
 	"strings"
 
 	"github.com/etcdrill/etcdrill/lab/etcd/settings"
 	"github.com/etcdrill/etcdrill/lab/inspect/cause"
 	"github.com/etcdrill/etcdrill/lab/inspect/found"
+	"github.com/etcdrill/etcdrill/lab/inspect/survey"
 )
 
 // explainRuledOut is for a server that doesn't work for a reason without a name: what was tested, and how it differs from a peer.
@@ -89,11 +89,4 @@ func (s server) peerScheme() string {
 	return scheme
 }
 
-func (s server) memberList() string {
-	var ids []string
-	for _, m := range s.Members {
-		ids = append(ids, m.HexID())
-	}
-	slices.Sort(ids)
-	return strings.Join(ids, " ")
-}
+func (s server) memberList() string { return strings.Join(survey.ListIDs(s.Members), " ") }

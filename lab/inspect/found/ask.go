@@ -112,21 +112,16 @@ func (s *Server) ask(ctx context.Context, h lab.Host, limit time.Duration) {
 
 // askAt asks at one URL, until the server answers. There is at least one Answer.
 func (s *Server) askAt(ctx context.Context, h lab.Host, u string, limit time.Duration) []survey.Answer {
-	clients := []client{{}}
-	var pinned []byte
-	if strings.HasPrefix(u, "https:") {
-		var err error
-		if pinned, err = s.readCertificate(ctx, h); err != nil {
-			return []survey.Answer{{URL: u, Refusal: etcd.OtherReason, Why: err.Error()}}
-		}
-		clients = append(s.readClients(ctx, h), client{})
+	clients, err := s.listClients(ctx, h, u)
+	if err != nil {
+		return []survey.Answer{{URL: u, Refusal: etcd.OtherReason, Why: err.Error()}}
 	}
 	var out []survey.Answer
 	for _, c := range clients {
 		bound, cancel := context.WithTimeout(ctx, limit)
-		status, list, refusal, err := etcd.AskServer(bound, h, u, c.trust(pinned))
+		status, list, refusal, err := etcd.AskServer(bound, h, u, c.config)
 		cancel()
-		a := survey.Answer{URL: u, Client: c.ClientFiles, Refusal: refusal, Status: status, TLS: c.trust(pinned)}
+		a := survey.Answer{URL: u, Client: c.ClientFiles, Refusal: refusal, Status: status, TLS: c.config}
 		if err != nil {
 			a.Why = etcd.RefusalText(err)
 		}
@@ -141,13 +136,21 @@ func (s *Server) askAt(ctx context.Context, h lab.Host, u string, limit time.Dur
 	return out
 }
 
-// client is a certificate with which a server is asked. The zero client has none.
+// client is a way to ask a server. The zero client has neither a certificate nor TLS.
 type client struct {
 	survey.ClientFiles
-	pair *tls.Certificate
+	config *tls.Config
 }
 
-func (s *Server) readClients(ctx context.Context, h lab.Host) []client {
+// listClients lists the ways to ask at a URL. The last one shows no certificate.
+func (s *Server) listClients(ctx context.Context, h lab.Host, u string) ([]client, error) {
+	if !strings.HasPrefix(u, "https:") {
+		return []client{{}}, nil
+	}
+	pinned, err := s.readCertificate(ctx, h)
+	if err != nil {
+		return nil, err
+	}
 	var out []client
 	for _, files := range s.ClientFiles() {
 		cert, err := lab.ReadFile(ctx, h, files.Cert)
@@ -159,10 +162,10 @@ func (s *Server) readClients(ctx context.Context, h lab.Host) []client {
 			continue
 		}
 		if pair, err := tls.X509KeyPair(cert, key); err == nil {
-			out = append(out, client{files, &pair})
+			out = append(out, client{files, trust(pinned, &pair)})
 		}
 	}
-	return out
+	return append(out, client{config: trust(pinned, nil)}), nil
 }
 
 // listTLSFiles lists those that ask needs.
@@ -197,19 +200,16 @@ func (s *Server) readCertificate(ctx context.Context, h lab.Host) ([]byte, error
 }
 
 // trust accepts exactly one certificate, which was read from the host of the server. So no authority is
-// needed. It returns nil without one.
-func (c client) trust(pinned []byte) *tls.Config {
-	if pinned == nil {
-		return nil
-	}
+// needed. pair may be nil.
+func trust(pinned []byte, pair *tls.Certificate) *tls.Config {
 	cfg := &tls.Config{MinVersion: tls.VersionTLS12, InsecureSkipVerify: true, VerifyPeerCertificate: func(raw [][]byte, _ [][]*x509.Certificate) error {
 		if len(raw) == 0 || !bytes.Equal(raw[0], pinned) {
 			return errors.New("the certificate there doesn't belong to this etcd, so something else is answering")
 		}
 		return nil
 	}}
-	if c.pair != nil { // also if the server asks for certificates of other authorities
-		cfg.GetClientCertificate = func(*tls.CertificateRequestInfo) (*tls.Certificate, error) { return c.pair, nil }
+	if pair != nil { // also if the server asks for certificates of other authorities
+		cfg.GetClientCertificate = func(*tls.CertificateRequestInfo) (*tls.Certificate, error) { return pair, nil }
 	}
 	return cfg
 }
@@ -223,18 +223,10 @@ func (s *Server) askHealth(ctx context.Context, h lab.Host, limit time.Duration)
 		urls = append(slices.Clone(urls), s.Settings.ClientURLs...)
 	}
 	for _, u := range settings.FindReachableURLs(urls, h.Addr()) {
-		clients := []client{{}}
-		pinned := []byte(nil)
-		if strings.HasPrefix(u, "https:") {
-			var err error
-			if pinned, err = s.readCertificate(ctx, h); err != nil {
-				continue
-			}
-			clients = append(s.readClients(ctx, h), client{})
-		}
+		clients, _ := s.listClients(ctx, h, u) // There are none if its certificate is unknown.
 		for _, c := range clients {
 			bound, cancel := context.WithTimeout(ctx, limit)
-			p := lab.Process{Node: &lab.Node{Name: h.Name(), Host: h}, Name: lab.ProgramEtcd, URLs: []string{u}, TLS: c.trust(pinned)}
+			p := lab.Process{Node: &lab.Node{Name: h.Name(), Host: h}, Name: lab.ProgramEtcd, URLs: []string{u}, TLS: c.config}
 			_, body, err := p.Get(bound, "/health")
 			cancel()
 			if errors.Is(err, context.DeadlineExceeded) {

@@ -3,6 +3,7 @@ package found
 import (
 	"context"
 	"fmt"
+	"slices"
 	"strconv"
 	"strings"
 	"sync"
@@ -18,17 +19,9 @@ import (
 
 // hasLoneSurvivor tells that one server runs, and others don't.
 func hasLoneSurvivor(hosts []Host) bool {
-	var running, stopped int
-	for _, h := range hosts {
-		for _, s := range h.Servers {
-			if s.PID == 0 {
-				stopped++
-			} else {
-				running++
-			}
-		}
-	}
-	return running == 1 && stopped > 0
+	all := ListServers(hosts)
+	running := slices.DeleteFunc(slices.Clone(all), func(s *Server) bool { return !s.Runs() })
+	return len(running) == 1 && len(all) > 1
 }
 
 // askBriefly is ask. It returns false if more time might give a better answer.

@@ -60,17 +60,9 @@ func (s *Server) FindMove(listed, addresses []string) (move Move, old string) {
 	return MaybeMoved, old
 }
 
-// parseHost is the name or the address in a URL. It is empty if only its own host can use the URL.
-func parseHost(raw string) string {
-	if address.IsLocalURL(raw) {
-		return ""
-	}
-	return address.Host(raw)
-}
-
-// parseAddress is parseHost without names.
+// parseAddress is the address in a URL. It is empty for a name, and if only its own host can use the URL.
 func parseAddress(raw string) string {
-	if ip := net.ParseIP(parseHost(raw)); ip != nil {
+	if ip := address.InURL(raw); ip != nil && !address.IsLocalURL(raw) {
 		return ip.String()
 	}
 	return ""
@@ -82,15 +74,15 @@ func (s *Server) resolveMember(ctx context.Context, ways []lab.Host, limit time.
 	if i < 0 || len(s.Members[i].PeerURLs) != 1 {
 		return
 	}
-	name := parseHost(s.Members[i].PeerURLs[0])
-	if name == "" || net.ParseIP(name) != nil {
+	listed := s.Members[i].PeerURLs[0]
+	if address.IsLocalURL(listed) || address.InURL(listed) != nil {
 		return
 	}
 	ctx, cancel := context.WithTimeout(ctx, limit)
 	defer cancel()
 	led := make([][]string, len(ways))
 	lab.Each(ways, func(i int, h lab.Host) error {
-		all, _ := address.Resolve(ctx, h, name) // no answer is no evidence
+		all, _ := address.Resolve(ctx, h, address.Host(listed)) // no answer is no evidence
 		led[i] = slices.DeleteFunc(all, isLoopback)
 		return nil
 	})
@@ -123,10 +115,8 @@ func spreadRouter(hosts []Host) {
 				if !routed.Routed || !slices.ContainsFunc(m.PeerURLs, func(u string) bool { return from.Reached[u] == Open || from.Reached[u] == Closed }) {
 					continue
 				}
-				for _, h := range hosts {
-					for _, s := range h.Servers {
-						s.Routed = s.Routed || slices.Contains(m.PeerURLs, s.Settings.All["initial-advertise-peer-urls"])
-					}
+				for _, s := range ListServers(hosts) {
+					s.Routed = s.Routed || slices.Contains(m.PeerURLs, s.Settings.All["initial-advertise-peer-urls"])
 				}
 			}
 		}

@@ -1,6 +1,7 @@
 package found
 
 import (
+	"cmp"
 	"fmt"
 	"path"
 	"regexp"
@@ -82,10 +83,7 @@ func (s Command) ExpandAsKubelet(text string) string {
 
 // start is what the kubelet starts a container with.
 func (m Manifest) start(c container) Command {
-	s := Command{Dir: "/"}
-	if c.Dir != "" {
-		s.Dir = c.Dir
-	}
+	s := Command{Dir: cmp.Or(c.Dir, "/")}
 	for _, e := range c.Env {
 		value := s.ExpandAsKubelet(e.Value)
 		if e.From != nil {

@@ -43,11 +43,9 @@ func FindUses(hosts []Host) {
 			}
 		}
 	}
-	for _, h := range hosts {
-		for _, s := range h.Servers {
-			if s.Use == "" && certain && any && s.Problem == "" {
-				s.Use = UseOther
-			}
+	for _, s := range ListServers(hosts) {
+		if s.Use == "" && certain && any && s.Problem == "" {
+			s.Use = UseOther
 		}
 	}
 }
@@ -122,17 +120,12 @@ func (h *Host) Resolve(raw string) string {
 	return u.String()
 }
 
-// HasAddress tells whether one of the hosts has the address of a URL. known is false for a name that
-// none of them is known by.
-func HasAddress(hosts []Host, raw string) (has, known bool) {
-	u, err := url.Parse(raw)
-	if err != nil {
-		return false, false
-	}
-	if slices.ContainsFunc(hosts, func(h Host) bool { return h.hasName(u.Hostname()) }) {
-		return true, true
-	}
-	return false, net.ParseIP(u.Hostname()) != nil
+// IsAt tells whether one of the URLs is that of the host.
+func (h *Host) IsAt(urls []string) bool {
+	return slices.ContainsFunc(urls, func(raw string) bool {
+		u, err := url.Parse(raw)
+		return err == nil && h.hasName(u.Hostname())
+	})
 }
 
 // KeepUnit drops all servers but those of a unit, such as events.service. "kubelet" stands for static Pods. The usual
@@ -140,7 +133,7 @@ func HasAddress(hosts []Host, raw string) (has, known bool) {
 func KeepUnit(hosts []Host, name string) {
 	unit := UnitName(name)
 	isMeant := func(s *Server) bool { return s.IsNamed(unit) }
-	exists := slices.ContainsFunc(hosts, func(h Host) bool { return slices.ContainsFunc(h.Servers, isMeant) })
+	exists := slices.ContainsFunc(ListServers(hosts), isMeant)
 	if name == "" || unit == "etcd.service" && !exists {
 		return
 	}

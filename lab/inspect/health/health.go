@@ -15,6 +15,7 @@ import (
 
 	"github.com/etcdrill/etcdrill/lab"
 	"github.com/etcdrill/etcdrill/lab/etcd"
+	"github.com/etcdrill/etcdrill/lab/inspect/survey"
 	"github.com/etcdrill/etcdrill/lab/versions"
 )
 
@@ -274,12 +275,7 @@ func compareMemberLists(ctx context.Context, c *lab.Cluster) Proof {
 		if err != nil {
 			return Proof{Unanswered, err.Error()}
 		}
-		var ids []string
-		for _, listed := range list.Members {
-			ids = append(ids, listed.HexID())
-		}
-		slices.Sort(ids)
-
+		ids := survey.ListIDs(list.Members)
 		if i == 0 {
 			first = ids
 		}

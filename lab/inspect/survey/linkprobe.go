@@ -1,6 +1,7 @@
 package survey
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -30,10 +31,7 @@ func newLinkEnd(ctx context.Context, p Peer, limit time.Duration) *linkEnd {
 }
 
 func (p Peer) listensAt() string {
-	if urls := p.Settings["listen-peer-urls"]; urls != "" {
-		return urls
-	}
-	return "http://localhost:2380"
+	return cmp.Or(p.Settings["listen-peer-urls"], "http://localhost:2380")
 }
 
 // linkProbe finds the first layer that fails between two members. Its methods return the zero Link if they can't tell.

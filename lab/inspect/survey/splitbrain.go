@@ -65,13 +65,16 @@ func (r *Record) lacks(other *Record) bool {
 
 // hasOtherList tells that both member lists are known, and differ.
 func (r *Record) hasOtherList(other *Record) bool {
-	ids := func(r *Record) (out []uint64) {
-		for _, m := range r.Members {
-			out = append(out, m.ID)
-		}
-		return slices.Sorted(slices.Values(out))
+	return len(r.Members) > 0 && len(other.Members) > 0 && !slices.Equal(ListIDs(r.Members), ListIDs(other.Members))
+}
+
+// ListIDs returns the IDs in a member list, sorted.
+func ListIDs(members []etcd.Listed) (ids []string) {
+	for _, m := range members {
+		ids = append(ids, m.HexID())
 	}
-	return len(r.Members) > 0 && len(other.Members) > 0 && !slices.Equal(ids(r), ids(other))
+	slices.Sort(ids)
+	return ids
 }
 
 // follows tells that two members work together, so that their files need no look.
