@@ -4,6 +4,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/etcdrill/etcdrill/fixtures/ruletest"
 	"github.com/etcdrill/etcdrill/lab"
 	"github.com/etcdrill/etcdrill/lab/address"
 	"github.com/etcdrill/etcdrill/lab/etcd"
@@ -97,7 +98,7 @@ func TestDisagreementAndAlarmsGetTheirOwnRemedies(t *testing.T) {
 	alarmed := func(alarm string) *ruleSite {
 		return newRuleSite().all(func(m *found.Server) { m.Answer.Status.Alarms = []string{alarm} })
 	}
-	check("NOSPACE", alarmed("NOSPACE"), "now m1 [FreeSpace]", "!now m2")
+	check("NOSPACE", alarmed("NOSPACE"), "now m1 [FreeSpace]", "--command-timeout=10m defrag", "!--cluster", "!now m2")
 	check("NOSPACE without a quorum", alarmed("NOSPACE").leaderless(1, 2, 3), "![FreeSpace]")
 	check("CORRUPT", alarmed("CORRUPT"), "[Repair]")
 	check("CORRUPT with a stopped member", alarmed("CORRUPT").stopped(3), "![Repair]")
@@ -178,6 +179,10 @@ func TestABrokenLinkIsBlamedOnTheHostThatNeedsTheFix(t *testing.T) {
 	check("both ways", s, "same layer fails from m3 to m1", "won't come back", "not safe to restart m2 and m3")
 	check("both ways, and one end is down", s.leaderless(3), "!won't come back")
 
+	s = link(newRuleSite(), survey.Link{Failed: survey.LayerScheme})
+	s.m3.Links = []survey.Link{{To: "m2", Failed: survey.LayerScheme}}
+	ruletest.Phrases(t)("a scheme both ways can never come back", s.diagnose(), "verdict fail", "won't come back")
+
 	s = newRuleSite()
 	s.h2.Reached = map[string]found.Reach{rulePeerURL(3): found.Closed, rulePeerURL(1): found.Open, "https://10.0.0.1:1": found.Silent}
 	check("a firewall rejects", s, "soon - []: m2 can't connect to https://10.0.0.3:2380\n")
@@ -191,7 +196,7 @@ func TestABrokenLinkIsBlamedOnTheHostThatNeedsTheFix(t *testing.T) {
 
 	s = newRuleSite()
 	s.m3.ClientLinks = []survey.Link{refused(survey.LacksName), {Failed: survey.LayerPort}}
-	check("no client URL works", s, "now m3", "ServerCertificate:")
+	check("no client URL works", s, "verdict fail", "now m3 []: etcd advertises", "ServerCertificate:")
 	for _, layer := range []survey.Layer{"", survey.LayerName, survey.LayerRoute} {
 		s.m3.ClientLinks[1].Failed = layer
 		check("another client URL may work", s, "verdict pass", "!ServerCertificate:")

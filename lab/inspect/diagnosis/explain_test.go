@@ -136,7 +136,6 @@ func TestCauseComesFirst(t *testing.T) {
 			hs[0].Certificates[0].Until = today.AddDate(0, 0, -1)
 			refuse(hs[:1], etcd.NeedsClient, "remote error: tls: expired certificate", "")
 		}, "now m1: the etcd server certificate", "kubeadm certs renew", "", "unknown "},
-		"lost quorum": {func(hs []found.Host) { stop(hs, "", 1, 2) }, "now etcd has no quorum, so it refuses all writes: m1 has no leader, m2 is not running, m3 is not running", "# start 1 more of the 3 members", "m2: etcd is not running", "restore"},
 		"lost quorum, and no login to the last host": {func(hs []found.Host) {
 			stop(hs, "", 1, 2)
 			hs[0] = found.Host{Name: "machine1", Addresses: []string{"10.0.0.1"}, Problem: "login refused"}
@@ -145,11 +144,6 @@ func TestCauseComesFirst(t *testing.T) {
 			stop(hs, "", 1, 2)
 			refuse(hs[:1], etcd.NeedsLogin, "", survey.NoLeader)
 		}, "now etcd has no quorum", "start 1 more", "m2: etcd is not running", ""},
-		"no space": {func(hs []found.Host) {
-			for _, h := range hs {
-				h.Servers[0].Answer.Status.Alarms = []string{"NOSPACE"}
-			}
-		}, "now m1: the database of etcd has reached its quota", "--command-timeout=10m defrag", "", "--cluster"},
 		"full disk": {func(hs []found.Host) {
 			hs[2].Servers[0].Free = 5 << 20
 			stop(hs, "no space left on device", 2)
@@ -166,18 +160,10 @@ func TestCauseComesFirst(t *testing.T) {
 		"old copy of a manifest": {func(hs []found.Host) {
 			hs[0].Manifests = append(hs[0].Manifests, found.Manifest{File: "/etc/kubernetes/manifests/kube-apiserver.yaml.bak", Pod: "kube-apiserver"})
 		}, "now m1: two manifests define the Pod kube-apiserver", "mv /etc/kubernetes/manifests/kube-apiserver.yaml.bak /root/", "", ""},
-		"dead host": {func(hs []found.Host) {
-			hs[0] = found.Host{Name: "m1", Addresses: []string{"10.0.0.1"}, Problem: "no route to host"}
-			hs[1].Reached["https://10.0.0.1:2380"] = found.Silent
-		}, "now m1: can't be read: no route to host. Its member m1 does not answer the other members either", "its power", "", "inventory"},
 		"no login to a host": {func(hs []found.Host) {
 			hs[0] = found.Host{Name: "m1", Addresses: []string{"10.0.0.1"}, Problem: "login refused"}
 			hs[1].Reached["https://10.0.0.1:2380"] = found.Open
 		}, "unknown m1: can't be read: login refused", "your login", "", "quorum"},
-		"a lost member elsewhere": {func(hs []found.Host) {
-			hs[2].Servers, hs[2].API, hs[2].Product, hs[2].Addresses = nil, nil, nil, nil
-			hs[1].Reached["https://10.0.0.3:2380"] = found.Closed
-		}, "now member m3 of etcd does not answer the others at https://10.0.0.3:2380", "only if its host will not come back", "", ""},
 		"a stopped container, which members know by name": {func(hs []found.Host) {
 			hs[2].Servers, hs[2].API, hs[2].Product = nil, nil, nil
 			for _, h := range hs[:2] {
@@ -187,19 +173,12 @@ func TestCauseComesFirst(t *testing.T) {
 			hs[0].Names, hs[0].Reached["http://etcd3:2380"] = map[string]string{"etcd3": "10.0.0.3"}, found.Closed
 		}, "now m3: member m3 of etcd is not running, as far as etcdrill can tell: nothing answers at http://etcd3:2380", "docker ps -a", "", "inventory"},
 		"one stopped": {func(hs []found.Host) { stop(hs, "fatal: bad flag", 0) }, "now m1: etcd is not running (static Pod /etc/kubernetes/manifests/etcd.yaml). Its log ends with: fatal: bad flag", "crictl", "", "without data"},
-		"no data": {func(hs []found.Host) {
-			stop(hs, "", 0)
-			hs[0].Servers[0].Data = survey.Missing
-		}, "and there is no data in /var/lib/etcd", "is the disk mounted?", "", "emove"},
 		"kubelet stopped": {func(hs []found.Host) {
 			hs[1].StoppedUnits = []string{"kubelet.service"}
 			hs[1].Stopped = []found.Program{{Name: lab.ProgramAPIServer}}
 			stop(hs, "", 1)
 		}, "now m2: kubelet.service is not running, so no Pods start here, and these are not running: etcd, kube-apiserver",
 			"systemctl restart kubelet.service", "", ""},
-		"API server stopped": {func(hs []found.Host) {
-			hs[2].Stopped = []found.Program{{Name: lab.ProgramAPIServer, Last: "Error: unknown flag"}}
-		}, "now m3: kube-apiserver is not running. Its log ends with: Error: unknown flag", "crictl ps", "", ""},
 		"cut off": {func(hs []found.Host) {
 			hs[0].Servers[0].Answer.Status.Leader = ""
 			hs[0].Reached["https://10.0.0.2:2380"] = found.Silent

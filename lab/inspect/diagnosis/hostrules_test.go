@@ -55,7 +55,7 @@ func TestKubernetesIsBlamedOnlyIfEtcdWorks(t *testing.T) {
 	check("spare manifests are moved", s, "mv a.bak", "mv a.old", "!mv a.yaml")
 	s = newRuleSite()
 	s.h1.Stopped = []found.Program{{Name: "kube-apiserver", Last: "boom"}}
-	check("a program is down", s, "kube-apiserver is not running. Its log ends with: boom")
+	check("a program is down", s, "kube-apiserver is not running. Its log ends with: boom", "crictl ps")
 	check("because of its member", s.stopped(1), "!kube-apiserver")
 	s.m1.Use = found.UseEvents
 	check("not because of another etcd", s, "kube-apiserver is not running")

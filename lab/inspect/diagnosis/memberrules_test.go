@@ -54,7 +54,7 @@ func TestAStoppedMemberIsStartedOnlyIfThatIsSafe(t *testing.T) {
 func TestAMemberGetsNewDataOnlyFromAQuorum(t *testing.T) {
 	check := openSiteRules(t)
 	s := newRuleSite().wiped(3)
-	check("without data", s, "now m3 [Rebuild]", "findmnt", "only if its data is lost")
+	check("without data", s, "now m3 [Rebuild]", "is the disk mounted?", "findmnt", "only if its data is lost", "!emove")
 	s.m3.Supervision.NoShell = true
 	s.m3.Cause = cause.Cause{Kind: cause.Permission, Line: "/var/lib/etcd: permission denied"}
 	check("a rebuild creates the directory", s, "new volume?", "!Before:")
@@ -135,7 +135,7 @@ func TestARunningMemberIsDownOnlyIfThatWasSeen(t *testing.T) {
 
 	s = newRuleSite()
 	s.m3.Volatile = survey.Volatile{Why: "it is deleted", Fix: "restart", Database: "/proc/7/fd/3"}
-	check("its data is volatile", s, "now m3 []: don't stop", "save a snapshot now")
+	check("its data is volatile", s, "now m3 []: don't stop", "save a snapshot now", "but not the file that you have saved")
 	s.m3.Supervision.Disposable = true
 	check("on purpose", s, "soon m3", "not safe to restart m3")
 	check("without a leader its database is copied", s.leaderless(3), "cat /proc/7/fd/3")
@@ -146,15 +146,16 @@ func TestARunningMemberIsDownOnlyIfThatWasSeen(t *testing.T) {
 func TestTheRemedyForAQuorumKeepsWhatDataIsLeft(t *testing.T) {
 	check := openSiteRules(t)
 	const torn = cause.WALDamaged
-	check("two are stopped", newRuleSite().stopped(2, 3), "[RecoverQuorum]", "m1 has no leader", "start 1 more", "all data stays")
+	check("two are stopped", newRuleSite().stopped(2, 3), "[RecoverQuorum]", "m1 has no leader", "start 1 more", "all data stays",
+		"!restore")
 	check("two run apart", newRuleSite().stopped(3).leaderless(1, 2), "2 of the 3 members must be running")
 	check("closed ports don't run", newRuleSite().refusing(etcd.ClosedPort, 1, 2, 3), "start 2 more")
 	check("silence doesn't outweigh a leader", newRuleSite().refusing(etcd.NoAnswer, 2, 3), "!no quorum")
 	check("one is wiped", newRuleSite().stopped(1, 2).wiped(3), "start 2 more", "!all data stays")
 	check("one is damaged", newRuleSite().stopped(1, 2).failed(torn, 3), "start 2 more", "!all data stays")
-	check("two are wiped", newRuleSite().wiped(2, 3), "[RecoverQuorum]", "2 of the 3 members have no data")
+	check("two are wiped", newRuleSite().wiped(2, 3), "[RecoverQuorum]", "2 of the 3 members have no data", "!all data stays")
 	check("two are damaged", newRuleSite().failed(torn, 2, 3), "[RecoverQuorum]", "only 1 of the 3")
-	check("all are wiped", newRuleSite().wiped(1, 2, 3), "[Restore]", "disks mounted?")
+	check("all are wiped", newRuleSite().wiped(1, 2, 3), "[Restore]", "no member has data", "disks mounted?", "!still have data")
 	check("a new cluster has not met yet", newRuleSite().blank(1, 2).wiped(3), "[RecoverQuorum]")
 	check("one has started empty", newRuleSite().blank(1).wiped(2, 3), "[Restore]")
 	check("founders beside damaged data", newRuleSite().blank(1, 2).failed(torn, 3), "[Salvage]", "Sources:[m3]")
@@ -166,14 +167,15 @@ func TestTheRemedyForAQuorumKeepsWhatDataIsLeft(t *testing.T) {
 	check("one may still have data", newRuleSite().blank(1, 2).onlyHosts(2, found.Open), "m3 could not be queried")
 	check("one may still run", newRuleSite().stopped(2).leaderless(1).onlyHosts(2, ""), "must be running", "still data on m3", "!--survivor")
 	check("the settings tell the size", newRuleSite().wiped(1).onlyHosts(1, ""), "!no quorum")
-	check("a survivor is saved first", newRuleSite().leaderless(1).refusing(etcd.ClosedPort, 2, 3).through(ByEndpoints), "!--member m2")
 
-	s := newRuleSite().blank(1).refusing(etcd.NoAnswer, 2, 3).through(ByNodes)
+	s := newRuleSite().leaderless(1).refusing(etcd.ClosedPort, 2, 3).through(ByEndpoints)
+	check("a survivor is saved first", s, "--survivor --member m1", "!--member m2", "!stays on")
+	s = newRuleSite().blank(1).refusing(etcd.NoAnswer, 2, 3).through(ByNodes)
 	s.m2.Lost, s.m3.Lost = true, true
 	check("lost nodes give nothing", s, "[Restore]", "m3 can't be reached", "Fix:[etcdrill backup list]")
 	s = newRuleSite().failed(torn, 1, 2, 3)
 	s.m1.Manager.Never = "delete it"
-	check("all are damaged", s, "[Salvage]", "Sources:[m1 m2 m3]", "!never")
+	check("all are damaged", s, "[Salvage]", "Sources:[m1 m2 m3]", "# no member can start with its data, so", "!never")
 	s.all(func(m *found.Server) { m.Supervision.Restriction.NoRestore = true })
 	check("under another manager", s, "etcdrill salvage /var/lib/etcd", "# never delete it")
 	s = newRuleSite().onlyHosts(1, "")
@@ -191,12 +193,12 @@ func TestAListedMemberWithoutAServerIsNamed(t *testing.T) {
 	check := openSiteRules(t)
 	check("it answers its peers", newRuleSite().onlyHosts(2, found.Open), "verdict pass", "member m3, which could not be queried")
 	s := newRuleSite().onlyHosts(2, found.Closed)
-	check("it doesn't", s, "Its host is not in the inventory")
+	check("it doesn't", s, "Its host is not in the inventory", "only if its host will not come back")
 	s.Hosts = s.Hosts[:3]
 	*s.h3 = found.Host{Name: "third", Addresses: s.h3.Addresses}
 	check("its host has no etcd", s, "now third []: member m3")
 	s.h3.Problem = "timeout"
-	check("its host is silent too", s, "now third []: can't be read", "!nothing shows")
+	check("its host is silent too", s, "now third []: can't be read", "does not answer the other", "its power", "!nothing shows")
 	s.h3.Addresses = nil
 	check("another host is silent", s, "unknown third")
 	s.h3.Notes = []found.Note{{What: "timeout"}}
