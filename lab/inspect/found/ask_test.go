@@ -93,8 +93,7 @@ func TestAskForLogin(t *testing.T) {
 		_, err := cli.AuthEnable(ctx)
 		return err
 	})
-	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
-	defer cancel()
+	ctx := testenv.Within(t, time.Minute)
 	hosts := read(t, l.Nodes[0])
 	found.Ask(ctx, hosts, []lab.Host{l.Nodes[0].Host}, lab.Adopt{})
 	s := hosts[0].Servers[0]

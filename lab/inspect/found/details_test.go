@@ -8,19 +8,9 @@ import (
 	"testing"
 	"time"
 
-	"github.com/etcdrill/etcdrill/lab"
+	"github.com/etcdrill/etcdrill/fixtures/ruletest"
 	"github.com/etcdrill/etcdrill/lab/pki"
 )
-
-// printingHost prints the same for each command.
-type printingHost struct {
-	lab.Host
-	text string
-}
-
-func (h printingHost) Run(context.Context, lab.Cmd) (lab.Output, error) {
-	return lab.Output{Stdout: []byte(h.text)}, nil
-}
 
 func TestCertificatesInKubeconfigs(t *testing.T) {
 	issuer, err := pki.New(time.Hour)
@@ -37,9 +27,10 @@ func TestCertificatesInKubeconfigs(t *testing.T) {
 	}
 	data := base64.StdEncoding.EncodeToString(pair.Cert)
 	var o Host
-	err = o.readKubeconfigs(t.Context(), printingHost{text: "admin.conf:    client-certificate-data: " + data + "\n" +
+	printed := "admin.conf:    client-certificate-data: " + data + "\n" +
 		"super-admin.conf:    client-certificate-data: DATA+OMITTED\n" +
-		"scheduler.conf:    client-certificate-data: \"" + data + "\"\r\n"})
+		"scheduler.conf:    client-certificate-data: \"" + data + "\"\r\n"
+	err = o.readKubeconfigs(t.Context(), &ruletest.Host{Prints: map[string]string{"": printed}})
 	if err != nil || len(o.Certificates) != 2 {
 		t.Fatalf("got %+v, want two certificates", o.Certificates)
 	}
@@ -50,24 +41,13 @@ func TestCertificatesInKubeconfigs(t *testing.T) {
 	}
 }
 
-// dialingHost answers each connection in the same way.
-type dialingHost struct {
-	lab.Host
-	err error
-}
-
-func (dialingHost) Name() string { return "host" }
-
-func (h dialingHost) Dial(context.Context, string) (net.Conn, error) {
-	conn, _ := net.Pipe()
-	return conn, h.err
-}
-
 func TestPortIsFreedOnlyIfItRefusesConnections(t *testing.T) {
 	s := &Server{}
 	s.explainLog([]byte(`{"level":"fatal","msg":"discovery failed","error":"listen tcp 127.0.0.1:2380: bind: address already in use"}`))
 	for answer, want := range map[error]bool{nil: false, syscall.ETIMEDOUT: false, syscall.ECONNREFUSED: true} {
-		if got := s.isPortFreed(t.Context(), dialingHost{err: answer}); got != want {
+		conn, _ := net.Pipe()
+		h := &ruletest.Host{Connect: func(context.Context, string) (net.Conn, error) { return conn, answer }}
+		if got := s.isPortFreed(t.Context(), h); got != want {
 			t.Errorf("with %v: got %t, want %t", answer, got, want)
 		}
 	}

@@ -5,13 +5,13 @@ import (
 	"errors"
 	"net/http/httptest"
 	"os"
-	"os/exec"
 	"path/filepath"
 	"runtime"
 	"slices"
 	"syscall"
 	"testing"
 
+	"github.com/etcdrill/etcdrill/fixtures/testenv"
 	"github.com/etcdrill/etcdrill/lab"
 	"github.com/etcdrill/etcdrill/lab/etcd/datadir"
 )
@@ -24,12 +24,11 @@ func TestDataDirOfK3s(t *testing.T) {
 }
 
 // shellHost runs commands on this machine, without its systemd.
-type shellHost struct{ lab.Host }
+type shellHost struct{ testenv.Host }
 
-func (shellHost) Run(ctx context.Context, c lab.Cmd) (lab.Output, error) {
+func (h shellHost) Run(ctx context.Context, c lab.Cmd) (lab.Output, error) {
 	c.Argv[2] = "systemctl() { echo none; }\n" + c.Argv[2]
-	out, err := exec.CommandContext(ctx, c.Argv[0], c.Argv[1:]...).Output()
-	return lab.Output{Stdout: out}, err
+	return h.Host.Run(ctx, c)
 }
 
 func TestProcessIsFoundByItsDatabaseAndItsListener(t *testing.T) {

@@ -2,31 +2,24 @@ package nextstart
 
 import (
 	"context"
-	"errors"
 	"io"
 	"os"
-	"os/exec"
 	"path/filepath"
 	"testing"
 
+	"github.com/etcdrill/etcdrill/fixtures/ruletest"
+	"github.com/etcdrill/etcdrill/fixtures/testenv"
 	"github.com/etcdrill/etcdrill/lab"
 	"github.com/etcdrill/etcdrill/lab/etcd/settings"
 	"github.com/etcdrill/etcdrill/lab/inspect/found"
 )
 
-type silentHost struct{ lab.Host }
-
-func (silentHost) Name() string { return "etcd1" }
-func (silentHost) Addr() string { return "127.0.0.1" }
-
-func (silentHost) Run(context.Context, lab.Cmd) (lab.Output, error) {
-	return lab.Output{}, errors.New("connection lost")
-}
+type silentHost struct{ *ruletest.Host }
 
 func (silentHost) Get(context.Context, string, io.Writer) error { return io.ErrUnexpectedEOF }
 
 func newSilentCluster(started map[string]string) *lab.Env {
-	m := &lab.Node{Name: "etcd1", Host: silentHost{}, Etcd: lab.Etcd{Started: started}}
+	m := &lab.Node{Name: "etcd1", Host: silentHost{&ruletest.Host{Broken: io.EOF}}, Etcd: lab.Etcd{Started: started}}
 	return &lab.Env{Cluster: &lab.Cluster{Spec: lab.Spec{Adopt: &lab.Adopt{}}, Nodes: []*lab.Node{m}}}
 }
 
@@ -72,19 +65,11 @@ func TestMemberIsFoundByDataAndThenByUnit(t *testing.T) {
 	}
 }
 
-// shellHost runs commands on this machine.
-type shellHost struct{ silentHost }
-
-func (shellHost) Run(ctx context.Context, c lab.Cmd) (lab.Output, error) {
-	out, err := exec.CommandContext(ctx, c.Argv[0], c.Argv[1:]...).Output()
-	return lab.Output{Stdout: out}, err
-}
-
 func TestPowerCutIsRefusedForDataInMemory(t *testing.T) {
 	dir := t.TempDir()
 	t.Setenv("PATH", dir+":"+os.Getenv("PATH"))
 	e := newSilentCluster(nil)
-	e.Nodes[0].Host = shellHost{}
+	e.Nodes[0].Host = testenv.Host{}
 	e.Nodes[0].Etcd = lab.Etcd{Service: stoppedService{}, DataDir: dir, WALDir: dir}
 	for stat, want := range map[string]lab.Verdict{"echo tmpfs": lab.Fail, "echo xfs": lab.Pass, "exit 1": lab.Error} {
 		if err := os.WriteFile(filepath.Join(dir, "stat"), []byte("#!/bin/sh\n"+stat), 0o700); err != nil {
