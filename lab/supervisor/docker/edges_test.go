@@ -6,19 +6,18 @@ import (
 	"testing"
 
 	"github.com/moby/moby/api/types/container"
-	"github.com/moby/moby/api/types/mount"
 
 	"github.com/etcdrill/etcdrill/fixtures/ruletest"
 	"github.com/etcdrill/etcdrill/lab/etcd/settings"
 	"github.com/etcdrill/etcdrill/lab/inspect/found"
 )
 
-func TestARecreatedContainerCanWriteToItsVolume(t *testing.T) {
-	_, mounts := keepMounts(container.InspectResponse{HostConfig: &container.HostConfig{}, Mounts: []container.MountPoint{
-		{Type: mount.TypeBind, Destination: "/certs"},
-		{Type: mount.TypeVolume, Name: "v", Destination: "/data", RW: true},
-	}})
-	ruletest.Phrases(t)("no volume hides a bind mount", mounts, "^[{Type:volume Source:v Target:/data}]")
+func TestARecreatedContainerHasEachVolumeOnce(t *testing.T) {
+	c := newEngine(t).with(`HostConfig: {Binds: ['named:/named:rw'], Mounts: [{Type: volume, Target: /mounted/}]}, Mounts: [
+		{Type: bind, Destination: /certs}, {Type: volume, Name: named, Destination: /named, RW: true},
+		{Type: volume, Name: mounted, Destination: /mounted, RW: true}, {Type: volume, Name: of-image, Destination: /data, RW: true}]`).first
+	ruletest.Phrases(t)("writable, and none hides a bind mount", ruletest.Show(keepMounts(*c)),
+		"^[named:/named:rw] [{Type:volume Source:mounted Target:/mounted/} {Type:volume Source:of-image Target:/data}]")
 }
 
 func TestOnlyTheSameMemberMakesAContainerALeftover(t *testing.T) {

@@ -29,6 +29,7 @@ import (
 	"sigs.k8s.io/yaml"
 
 	"github.com/etcdrill/etcdrill/fixtures/ruletest"
+	"github.com/etcdrill/etcdrill/fixtures/testenv"
 	"github.com/etcdrill/etcdrill/lab/supervisor/holdtest"
 )
 
@@ -71,7 +72,7 @@ func stopped(c *inspected) *inspected {
 // withFile gives the containers the Compose file of newProject.
 func withFile(t *testing.T, containers ...*inspected) []*inspected {
 	dir := t.TempDir()
-	must(t, os.WriteFile(filepath.Join(dir, "compose.yaml"), []byte("services: {a: {}, b: {}, c: {}}"), 0o600))
+	testenv.Must(t, os.WriteFile(filepath.Join(dir, "compose.yaml"), []byte("services: {a: {}, b: {}, c: {}}"), 0o600))
 	for _, c := range containers {
 		c.Config.Labels[projectLabel+".working_dir"] = dir
 		c.Config.Labels[projectLabel+".config_files"] = "compose.yaml"
@@ -79,17 +80,10 @@ func withFile(t *testing.T, containers ...*inspected) []*inspected {
 	return containers
 }
 
-func must(t *testing.T, err error) {
-	t.Helper()
-	if err != nil {
-		t.Fatal(err)
-	}
-}
-
 func (e *fakeEngine) open(t *testing.T, unit string) *Cluster {
 	t.Helper()
 	c, err := Open(t.Context(), Options{Engine: e, Unit: unit, Say: func(string) {}})
-	must(t, err)
+	testenv.Must(t, err)
 	return c
 }
 
@@ -153,7 +147,7 @@ func newEngine(t *testing.T, containers ...*inspected) *fakeEngine {
 
 // with sets fields of the first container, in YAML.
 func (e *fakeEngine) with(fields string) *fakeEngine {
-	must(e.t, yaml.Unmarshal([]byte("{"+fields+"}"), e.first))
+	testenv.Must(e.t, yaml.Unmarshal([]byte("{"+fields+"}"), e.first))
 	return e
 }
 
@@ -173,7 +167,7 @@ func (e *fakeEngine) ask(calls *ruletest.Calls, call func(*member, context.Conte
 	e.calls = calls
 	result := ruletest.Show(call(c.members[0], e.t.Context()))
 	e.calls = nil
-	must(e.t, c.Close(e.t.Context()))
+	testenv.Must(e.t, c.Close(e.t.Context()))
 	return result
 }
 
@@ -207,7 +201,7 @@ func frameOf(text string) []byte {
 func (e *fakeEngine) DaemonHost() string { return e.host }
 
 func (e *fakeEngine) ServerVersion(context.Context, client.ServerVersionOptions) (r client.ServerVersionResult, _ error) {
-	must(e.t, yaml.Unmarshal([]byte("Components: [{Name: '"+e.product+"'}]"), &r))
+	testenv.Must(e.t, yaml.Unmarshal([]byte("Components: [{Name: '"+e.product+"'}]"), &r))
 	return r, e.note("version")
 }
 
@@ -294,7 +288,7 @@ func (e *fakeEngine) CopyFromContainer(_ context.Context, _ string, o client.Cop
 ) (r client.CopyFromContainerResult, _ error) {
 	var archive bytes.Buffer
 	if text, exists := e.files[o.SourcePath]; exists {
-		must(e.t, tar.NewWriter(&archive).WriteHeader(&tar.Header{Name: "file", Size: int64(len(text))}))
+		testenv.Must(e.t, tar.NewWriter(&archive).WriteHeader(&tar.Header{Name: "file", Size: int64(len(text))}))
 		archive.WriteString(text)
 		_, r.Stat.LinkTarget, _ = strings.Cut(text, "->")
 	}
@@ -306,7 +300,7 @@ func (e *fakeEngine) ImageInspect(_ context.Context, name string, _ ...client.Im
 	if e.isMinimal && name != "sha256:etcd" {
 		return r, errdefs.ErrNotFound
 	}
-	must(e.t, yaml.Unmarshal([]byte("Config: {Volumes: {/cache: {}, /srv/shop-a: {}}}"), &r))
+	testenv.Must(e.t, yaml.Unmarshal([]byte("Config: {Volumes: {/cache: {}, /srv/shop-a: {}}}"), &r))
 	return r, e.note("image")
 }
 

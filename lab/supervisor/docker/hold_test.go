@@ -3,6 +3,7 @@ package docker
 import (
 	"testing"
 
+	"github.com/etcdrill/etcdrill/fixtures/testenv"
 	"github.com/etcdrill/etcdrill/lab/supervisor"
 	"github.com/etcdrill/etcdrill/lab/supervisor/holdtest"
 )
@@ -31,11 +32,11 @@ func TestAStoppedContainerLosesItsPolicyOnlyWhileItIsHeld(t *testing.T) {
 		c.State.Running = ran
 		c.HostConfig.RestartPolicy.Name = "always"
 		m := newEngine(t, c).open(t, "").members[0]
-		must(t, m.Hold(t.Context()))
+		testenv.Must(t, m.Hold(t.Context()))
 		if c.HostConfig.RestartPolicy.IsAlways() {
 			t.Errorf("ran: %t: a reboot would start it", ran)
 		}
-		must(t, m.LeaveStopped(t.Context()))
+		testenv.Must(t, m.LeaveStopped(t.Context()))
 		if c.State.Running || c.HostConfig.RestartPolicy.IsAlways() == ran {
 			t.Errorf("ran: %t: it is left with %+v and %v", ran, c.State, c.HostConfig.RestartPolicy)
 		}

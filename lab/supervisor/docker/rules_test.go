@@ -17,6 +17,7 @@ import (
 	"github.com/moby/moby/api/types/network"
 
 	"github.com/etcdrill/etcdrill/fixtures/ruletest"
+	"github.com/etcdrill/etcdrill/fixtures/testenv"
 	"github.com/etcdrill/etcdrill/lab/inspect/found"
 )
 
@@ -43,9 +44,9 @@ func TestAContainerIsReadAsTheEngineHasIt(t *testing.T) {
 		{"State: {OOMKilled: true}, Config: {User: '1001:0'}", "{Address:127.0.0.1 User:1001"},
 		{"State: {Running: false, Paused: true}", "docker unpause"},
 		{"State: {Restarting: true, OOMKilled: true}, HostConfig: {RestartPolicy: {Name: always}}", "free memory"},
-		{"State: {Running: false, Restarting: true, OOMKilled: true}, HostConfig: {Memory: 209715200}", "--memory 400m"},
-		{"State: {Running: false, Error: no port, ExitCode: 128}", "could not be started: no port"},
-		{"State: {Running: false}, Mounts: []", "/data is on no volume"},
+		{"State: {Running: false, Restarting: true, OOMKilled: true}, HostConfig: {Memory: 209715200}", "docker update --memory 400m"},
+		{"State: {Running: false, Error: no port, ExitCode: 128}", "started: no port Fix:[# once that is solved: docker start shop-a]"},
+		{"State: {Running: false}, Mounts: []", "keep its files: docker cp shop-a:/data"},
 		{"State: {Running: false}, HostConfig: {RestartPolicy: {Name: always}}", "{Held:true Started"},
 		{"NetworkSettings: {Networks: {z: {IPAddress: 192.0.2.1}}}", "Address:192.0.2.1"},
 		{"NetworkSettings: {Networks: {a: {IPAMConfig: {}}, z: {IPAMConfig: {IPv4Address: 192.0.2.2}}}}", "Address:192.0.2.2"},
@@ -77,12 +78,12 @@ func TestAContainerIsReadAsTheEngineHasIt(t *testing.T) {
 		{Type: bind, Source: /wal, Destination: /v/wal, RW: true}, {Type: bind, Source: /usr, Destination: /ro},
 		{Type: bind, Source: '/a:b', Destination: /t/colon, RW: true}, {Type: tmpfs, Destination: /t},
 		{Type: bind, Source: /dev/shm, Destination: /shm, RW: true}, {Type: bind, Source: /wal, Destination: /again, RW: true},
-		{Type: bind, Source: relative, Destination: /r, RW: true}]`)
+		{Type: bind, Source: relative, Destination: /r, RW: true}, {Type: bind, Source: /tmp, Destination: /scratch}]`)
 	var shared container.HostConfig
 	o := object{InspectResponse: *e.first}
 	o.shareMounts(&shared)
 	rules.Check("mounts never hide each other", ruletest.Show(shared, o.listMounts(o.placeInTool)),
-		"/wal:/vol/sub/wal", "/volumes/ro", "/volumes/again")
+		"/wal:/vol/sub/wal", "/volumes/ro", "/volumes/again", "/volumes/scratch", "relative:/volumes/r")
 }
 
 func TestContainersAreOneClusterOnlyIfTheyExpectEachOther(t *testing.T) {
@@ -97,7 +98,8 @@ func TestContainersAreOneClusterOnlyIfTheyExpectEachOther(t *testing.T) {
 		rules.Check(rule, e.ask(nil, describe), phrases...)
 	}
 	for _, fields := range []string{
-		"Image: pg", "Path: sleep, Args: []", "Args: [grpc-proxy]", "HostConfig: {AutoRemove: true}", "HostConfig: {NetworkMode: host}",
+		"Image: pg", "Path: etcdctl", "Path: sleep, Args: []", "Args: [grpc-proxy]",
+		"HostConfig: {AutoRemove: true}", "HostConfig: {NetworkMode: host}",
 		"Config: {Labels: {io.kubernetes.pod.uid: x}}", "Config: {Labels: {com.docker.compose.oneoff: 'True'}}",
 		"Args: ['--initial-advertise-peer-urls=http://192.0.2.1:2380'], HostConfig: {PortBindings: {2380/tcp: [{HostPort: '2380'}]}}",
 	} {
@@ -149,7 +151,7 @@ func TestContainersAreOneClusterOnlyIfTheyExpectEachOther(t *testing.T) {
 	check("a service that has left the file", e, "", "[shop-a]")
 	check("it can be named", e, "shop-d", "[shop-d]")
 	for _, text := range []string{"{include: [x], services: {a: {}}}", "{}", "["} {
-		must(t, os.WriteFile(filepath.Join(e.first.Config.Labels[projectLabel+".working_dir"], "compose.yaml"), []byte(text), 0o600))
+		testenv.Must(t, os.WriteFile(filepath.Join(e.first.Config.Labels[projectLabel+".working_dir"], "compose.yaml"), []byte(text), 0o600))
 		check("it may be in another file", e, "", "several")
 	}
 	e = newEngine(t, withFile(t, newMember("shop", "a", "d"), stopped(newMember("shop", "d")))...)
@@ -157,7 +159,7 @@ func TestContainersAreOneClusterOnlyIfTheyExpectEachOther(t *testing.T) {
 	rules.Mask(` --project-directory.* up`, " up")
 	e = newEngine(t, withFile(t, newMember("shop", "a", "b"))...).with("Config: {Labels: {com.docker.compose.version: '1.29'}}")
 	e.host = "unix:///run/docker.sock"
-	check("a service without a container", e, "", "false fail: service b", "docker-compose -p shop up")
+	check("a service without a container", e, "", "false fail: service b", "docker-compose -p shop up --no-start --no-deps b")
 }
 
 func TestAToolContainerFollowsItsMember(t *testing.T) {
@@ -188,7 +190,7 @@ func TestAToolContainerFollowsItsMember(t *testing.T) {
 			m.tool.input.Close()
 			synctest.Wait()
 		}), "after 2")
-		rules.Check("not after the end", twice(newEngine(t), func(m *member) { must(t, m.close(t.Context())) }), "has ended, after 1")
+		rules.Check("not after the end", twice(newEngine(t), func(m *member) { testenv.Must(t, m.close(t.Context())) }), "has ended, after 1")
 
 		failing := func(why string) *fakeEngine { return newEngine(t).refusing("start tool", errors.New(why)) }
 		rules.Check("Docker's snap", tools(failing("operation not permitted"), echoInTool), "abc", " [label=disable]")

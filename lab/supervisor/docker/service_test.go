@@ -15,6 +15,7 @@ import (
 	"github.com/moby/moby/client"
 
 	"github.com/etcdrill/etcdrill/fixtures/ruletest"
+	"github.com/etcdrill/etcdrill/fixtures/testenv"
 	"github.com/etcdrill/etcdrill/lab"
 	"github.com/etcdrill/etcdrill/lab/etcd/datadir"
 	"github.com/etcdrill/etcdrill/lab/supervisor"
@@ -50,7 +51,7 @@ func (h *volumeHost) Run(ctx context.Context, c lab.Cmd) (lab.Output, error) {
 func newMachine(t *testing.T, calls *ruletest.Calls, fields string) *machine {
 	m := &machine{fakeEngine: newEngine(t).with("Config: {Image: tag}"), host: &volumeHost{cluster: 1}}
 	saved, err := json.Marshal(m.first)
-	must(t, err)
+	testenv.Must(t, err)
 	m.with("HostConfig: {RestartPolicy: {Name: always}}").with(fields).calls = calls
 	m.host.Host = ruletest.Host{Calls: calls, Files: map[string]string{ContainerFile: string(saved)},
 		Prints: map[string]string{"length=$1": "", "flock": "", "chown": "", "member_removal": ""}}
@@ -119,7 +120,7 @@ func TestAContainerOnAMachineStaysHeldIfItsStartCouldCostData(t *testing.T) {
 	giveBack := func(change func(*machine)) func(*ruletest.Calls) any {
 		return func(calls *ruletest.Calls) any {
 			m := newMachine(t, nil, "")
-			must(t, m.service.Stop(ctx))
+			testenv.Must(t, m.service.Stop(ctx))
 			change(m)
 			m.host.Calls = calls
 			return m.outcome(memberOf(m, "shop-a").giveBack(ctx, m.host, supervisor.Held{Volume: m.service.volume}))

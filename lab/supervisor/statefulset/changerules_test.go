@@ -10,6 +10,7 @@ import (
 	core "k8s.io/api/core/v1"
 
 	"github.com/etcdrill/etcdrill/fixtures/ruletest"
+	"github.com/etcdrill/etcdrill/fixtures/testenv"
 )
 
 const hookedEtcd = "lifecycle: {preStop: {exec: {command: [/hook.sh]}}}"
@@ -36,7 +37,7 @@ func TestASetIsRepairedOnlyIfNothingElseActsOnIt(t *testing.T) {
 		afterHold := func(change func(*ruleNode)) string {
 			n := node()
 			return n.do(func(p *pod, ctx context.Context) error {
-				must(n.t, p.Hold(ctx))
+				testenv.Must(n.t, p.Hold(ctx))
 				change(n)
 				time.Sleep(time.Second)
 				_, err := p.State(ctx)
@@ -191,7 +192,7 @@ func TestAFaultHitsOnlyAPodThatItCannotHarm(t *testing.T) {
 		rules.Check("a restart before the hold is said", n.do((*pod).Crash), "ok", "once more")
 		n = node()
 		rules.Check("a successor needs no release", n.do(func(p *pod, ctx context.Context) error {
-			must(n.t, p.Stop(ctx))
+			testenv.Must(n.t, p.Stop(ctx))
 			n.withPod("metadata: {uid: b}").withEtcd("image: etcd:3, "+hookedEtcd).printing("rmdir", "")
 			return p.Release(ctx)
 		}), "ok")

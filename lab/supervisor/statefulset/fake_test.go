@@ -9,7 +9,6 @@ import (
 	"os"
 	"os/exec"
 	"path"
-	"path/filepath"
 	"slices"
 	"strings"
 	"sync"
@@ -20,6 +19,7 @@ import (
 	meta "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/streaming/pkg/httpstream/wsstream"
 
+	"github.com/etcdrill/etcdrill/fixtures/testenv"
 	"github.com/etcdrill/etcdrill/lab/kube/kubeapi"
 	"github.com/etcdrill/etcdrill/lab/supervisor"
 	"github.com/etcdrill/etcdrill/lab/supervisor/holdtest"
@@ -76,17 +76,15 @@ func (f *fakeNode) open(name string) (*Set, error) {
 func (f *fakeNode) mustOpen() *Set {
 	f.t.Helper()
 	s, err := f.open("shop/etcd")
-	must(f.t, err)
+	testenv.Must(f.t, err)
 	return s
 }
 
 // writeKubeconfig writes it as an editor on Windows does.
 func writeKubeconfig(t *testing.T, server *httptest.Server, context string) string {
-	file := filepath.Join(t.TempDir(), "kubeconfig")
 	const config = "\ufeffcurrent-context: %s\r\ncontexts: [{name: %[1]s, context: {cluster: c, namespace: shop}}]\r\n" +
 		"clusters: [{name: c, cluster: {server: '%s/proxy'}}]\r\n"
-	must(t, os.WriteFile(file, fmt.Appendf(nil, config, context, server.URL), 0o600))
-	return file
+	return testenv.TempFile(t, "kubeconfig", fmt.Sprintf(config, context, server.URL))
 }
 
 func (f *fakeNode) change(do func()) {

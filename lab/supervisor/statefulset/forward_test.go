@@ -10,6 +10,8 @@ import (
 
 	core "k8s.io/api/core/v1"
 	"sigs.k8s.io/yaml"
+
+	"github.com/etcdrill/etcdrill/fixtures/testenv"
 )
 
 // openReadOnly serves objects by the last part of their paths, and fails the test at any change.
@@ -21,29 +23,13 @@ func openReadOnly(t *testing.T, replicas int32, objects map[string]string) *Set 
 	f.objects["exec"] = http.StatusNotFound
 	for name, text := range objects {
 		data, err := yaml.YAMLToJSON([]byte(text))
-		must(t, err)
+		testenv.Must(t, err)
 		f.objects[name] = json.RawMessage(data)
 	}
 	return f.mustOpen()
 }
 
 const runningStatus = "status: {podIP: 192.0.2.1, containerStatuses: [{name: etcd, state: {running: {}}}]}"
-
-func TestEachPodThatIsDownHasItsReason(t *testing.T) {
-	all, err := openReadOnly(t, 4, map[string]string{
-		"etcd-0": "spec: {containers: [{name: etcd, image: etcd@HELD}]}",
-		"etcd-1": `status: {phase: Pending, conditions: [{type: PodScheduled, status: "False", message: no room}]}`,
-		"etcd-2": "status: {podIP: 192.0.2.1, containerStatuses: [{name: etcd, lastState: {terminated: {exitCode: 2}}}]}",
-	}).Forward(t.Context())
-	if err != nil {
-		t.Fatal(err)
-	}
-	for i, want := range [][2]string{{"held", "@HELD"}, {"pending", "no room"}, {"crashed", "code 2"}, {"missing", "doesn't exist"}} {
-		if all[i].State != want[0] || !strings.Contains(all[i].Why, want[1]) {
-			t.Errorf("%s is %s: %s, want %q", all[i].Name, all[i].State, all[i].Why, want)
-		}
-	}
-}
 
 func TestInputsComeFromSecrets(t *testing.T) {
 	all, err := openReadOnly(t, 1, map[string]string{"mine": "data: {word: aHVzaA==}", "etcd-0": runningStatus + `

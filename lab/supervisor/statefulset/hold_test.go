@@ -1,13 +1,11 @@
 package statefulset
 
 import (
-	"context"
 	"errors"
 	"fmt"
 	"net/http"
 	"os"
 	"path"
-	"path/filepath"
 	"strings"
 	"testing"
 	"time"
@@ -15,15 +13,9 @@ import (
 	core "k8s.io/api/core/v1"
 	meta "k8s.io/apimachinery/pkg/apis/meta/v1"
 
+	"github.com/etcdrill/etcdrill/fixtures/testenv"
 	"github.com/etcdrill/etcdrill/lab/supervisor/holdtest"
 )
-
-func must(t *testing.T, err error) {
-	t.Helper()
-	if err != nil {
-		t.Fatal(err)
-	}
-}
 
 func expectError(t *testing.T, err error, says string) {
 	t.Helper()
@@ -34,16 +26,10 @@ func expectError(t *testing.T, err error, says string) {
 
 const chartLog = `"$(dirname "$ETCD_DATA_DIR")/member_removal.log"`
 
-func writeHook(t *testing.T, text string) string {
-	file := filepath.Join(t.TempDir(), "prestop.sh")
-	must(t, os.WriteFile(file, []byte(text), 0o600))
-	return file
-}
-
 func TestEachCallMayFail(t *testing.T) {
 	holdtest.Run(t, func(t *testing.T, outage *holdtest.Outage) holdtest.Subject {
 		f := newFakeNode(t).withTool()
-		hook := &core.ExecAction{Command: []string{writeHook(t, "etcdctl member remove 1 >"+chartLog)}}
+		hook := &core.ExecAction{Command: []string{testenv.TempFile(t, "prestop.sh", "etcdctl member remove 1 >"+chartLog)}}
 		f.etcd().Lifecycle = &core.Lifecycle{PreStop: &core.LifecycleHandler{Exec: hook}}
 		s := f.mustOpen()
 		s.api.Retry.Limit = outage.RetryLimit()
@@ -137,7 +123,7 @@ func TestAPodIsDeletedOnlyIfItsReturnIsCertain(t *testing.T) {
 		"a lost Secret": func(f *fakeNode, _ *core.Node) {
 			f.pod.Spec.Volumes[0].Secret = &core.SecretVolumeSource{SecretName: "x"}
 		},
-		"data in an emptyDir": func(f *fakeNode, _ *core.Node) { must(t, os.MkdirAll(f.dataDir+"/member/snap", 0o700)) },
+		"data in an emptyDir": func(f *fakeNode, _ *core.Node) { testenv.Must(t, os.MkdirAll(f.dataDir+"/member/snap", 0o700)) },
 		"an unread volume":    func(f *fakeNode, _ *core.Node) { f.objects["exec"] = http.StatusForbidden },
 	} {
 		f := newFakeNode(t).withTool()
@@ -154,7 +140,7 @@ func TestAPodIsDeletedOnlyIfItsReturnIsCertain(t *testing.T) {
 		s := f.mustOpen()
 		said := ""
 		s.options.Say = func(text string) { said += text }
-		must(t, s.pods[0].Release(t.Context()))
+		testenv.Must(t, s.pods[0].Release(t.Context()))
 		if !f.runs() || f.deleted != (name == certain) || strings.Contains(said, "back-off ends, within") == f.deleted {
 			t.Errorf("%s: deleted: %t, said %q", name, f.deleted, said)
 		}
@@ -165,16 +151,15 @@ func TestAFaultIsHealedAfterAChangeOfTheSetAndOnAnOlderKubelet(t *testing.T) {
 	f := newFakeNode(t)
 	s := f.mustOpen()
 	p := s.pods[0]
-	must(t, p.Stop(t.Context()))
+	testenv.Must(t, p.Stop(t.Context()))
 	f.change(func() {
 		f.set.Status.UpdateRevision = "second"
 		f.status().State = waitingFor("CrashLoopBackOff")
 	})
 	s.rollout.at = time.Time{}
-	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
-	defer cancel()
+	ctx := testenv.Within(t, time.Minute)
 	_, err := p.State(ctx)
-	must(t, errors.Join(err, p.Hold(ctx), p.Release(ctx)))
+	testenv.Must(t, errors.Join(err, p.Hold(ctx), p.Release(ctx)))
 	if !f.runs() {
 		t.Error("it is still held")
 	}
@@ -199,7 +184,7 @@ func TestAHookCountsAsBlockedOnlyIfItCannotRun(t *testing.T) {
 		f := newFakeNode(t)
 		f.dataDir += c.slash
 		p := f.mustOpen().pods[0]
-		isBlocked, err := p.blockHook(t.Context(), writeHook(t, c.hook))
+		isBlocked, err := p.blockHook(t.Context(), testenv.TempFile(t, "prestop.sh", c.hook))
 		said := ""
 		if isBlocked {
 			said, err = p.run(t.Context(), "etcd", "sh", "-c", "("+c.hook+"); :")

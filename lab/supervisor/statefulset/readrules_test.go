@@ -26,7 +26,7 @@ func TestAPodThatIsDownIsExplainedByWhatKubernetesDid(t *testing.T) {
 		}
 		const overruled = "status: {conditions: [{type: ContainersReady, status: 'True'}, {type: Ready, status: 'False'}]}"
 		check("it runs", node().withoutTool(), "NeedsTool:true", "!Notes", "Added:[etcdrill-1-")
-		check("it is missing", node().without("etcd-0"), "State:missing", "!OrderedReady")
+		check("it is missing", node().without("etcd-0"), "State:missing", "doesn't exist", "!OrderedReady")
 		check("it waits for its turn", node().withSet("spec: {replicas: 2}"), "OrderedReady")
 		check("it has no turn", node().withSet("spec: {replicas: 2, podManagementPolicy: Parallel}"), "!OrderedReady")
 		check("its node is silent", node().withoutTool().withPod(overruled), "State:unknown", "!NeedsTool", "!Added")
@@ -38,10 +38,13 @@ func TestAPodThatIsDownIsExplainedByWhatKubernetesDid(t *testing.T) {
 		check("it is being deleted", node().crashed(1, "").withPod("metadata: {deletionTimestamp: <1s>}"), "State:down", "being deleted")
 		check("it was evicted", node().withoutTool().crashed(1, "").withPod("status: {phase: Failed, message: evicted}"), "Failed: evicted")
 		check("it lacks a Secret", node().waiting("CreateContainerConfigError"), "State:down", "can't be created")
-		check("it is held", node().held(), "State:held")
+		check("it is held", node().held(), "State:held", "@HELD")
 		n := node().waiting("").withPod("status: {phase: Pending, podIP: ''}")
 		n.withPod("status: {conditions: [{type: PodScheduled, status: 'True'}, {type: Ready, status: 'False'}]}")
 		check("it lacks a volume", n.withObject("events", "items: [{type: Warning, message: no Volume}, {message: fine}]"), "save what the")
+		n = node().withPod(`status: {phase: Pending, podIP: '', containerStatuses: [],
+			conditions: [{type: PodScheduled, status: 'False', message: full}]}`)
+		check("no node takes it", n, "State:pending", "Pending: full")
 
 		const oom = "reason: OOMKilled, finishedAt: <3m>"
 		n = node().crashed(1, oom).withEtcd("resources: {limits: {memory: 96Mi}}")
@@ -53,7 +56,7 @@ func TestAPodThatIsDownIsExplainedByWhatKubernetesDid(t *testing.T) {
 		n.logs = [2]string{`{"level":"info","msg":"first"}` + "\n" + `{"level":"info","msg":"last"}`, "etcd Version: 3.4"}
 		n.withObject("events", `items: [{reason: Killing, message: a probe, lastTimestamp: <1h>},
 			{reason: Killing, lastTimestamp: <1s>}, {message: a probe, lastTimestamp: <1s>}]`)
-		check("it has crashed", n, "code 1, after 2 restarts. Its log says: info: last", "!probe")
+		check("it has crashed", n, "State:crashed", "code 1, after 2 restarts. Its log says: info: last", "!probe")
 		n.withObject("events", "items: [{reason: Killing, message: startup probe, lastTimestamp: <30s>}]")
 		check("a probe has killed it", n, "startup probe has killed it after 30s, while etcd was still starting")
 		check("that is over", n.withStatus("ready: true"), "!probe")

@@ -22,6 +22,7 @@ import (
 	"sigs.k8s.io/yaml"
 
 	"github.com/etcdrill/etcdrill/fixtures/ruletest"
+	"github.com/etcdrill/etcdrill/fixtures/testenv"
 )
 
 // ruleNode is a fakeNode that records its requests, runs no command, and is described in YAML.
@@ -82,10 +83,10 @@ func withChecksum(text string) string {
 func (n *ruleNode) merge(into any, fields string) *ruleNode {
 	fields = regexp.MustCompile(`<\w+>`).ReplaceAllStringFunc(fields, func(ago string) string {
 		d, err := time.ParseDuration(strings.Trim(ago, "<>"))
-		must(n.t, err)
+		testenv.Must(n.t, err)
 		return strconv.Quote(time.Now().Add(-d).UTC().Format(time.RFC3339))
 	})
-	n.change(func() { must(n.t, yaml.UnmarshalStrict([]byte("{"+fields+"}"), into)) })
+	n.change(func() { testenv.Must(n.t, yaml.UnmarshalStrict([]byte("{"+fields+"}"), into)) })
 	return n
 }
 

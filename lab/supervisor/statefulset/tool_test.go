@@ -5,6 +5,8 @@ import (
 	"testing"
 
 	core "k8s.io/api/core/v1"
+
+	"github.com/etcdrill/etcdrill/fixtures/testenv"
 )
 
 func TestAtMostTwoToolContainersAreTried(t *testing.T) {
@@ -35,7 +37,7 @@ func TestAPodWhoseImageHasLeftTheRegistryIsReadButNotHeld(t *testing.T) {
 	pullAlways(f, waitingFor("ImagePullBackOff"))
 	p := f.mustOpen().pods[0]
 	_, err := p.findTool(t.Context())
-	must(t, err)
+	testenv.Must(t, err)
 	expectError(t, p.CheckHold(t.Context()), "must pull etcd:3")
 }
 

@@ -3,12 +3,11 @@ package systemd
 import (
 	"context"
 	"fmt"
-	"os/exec"
-	"slices"
 	"testing"
 	"time"
 
 	"github.com/etcdrill/etcdrill/fixtures/ruletest"
+	"github.com/etcdrill/etcdrill/fixtures/testenv"
 	"github.com/etcdrill/etcdrill/lab"
 	"github.com/etcdrill/etcdrill/lab/inspect/found"
 	"github.com/etcdrill/etcdrill/lab/inspect/survey"
@@ -51,13 +50,12 @@ func TestParseShow(t *testing.T) {
 func TestUnitState(t *testing.T) {
 	root := ruletest.NewRoot(t)
 	systemctl := func(says string) { root.Write("on-systemctl", says) }
-	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
-	defer cancel()
+	ctx := testenv.Within(t, time.Minute)
 	child := startChild(t)
 	u := &unit{name: "test.service"}
 	expect := func(want lab.ServiceState) {
 		t.Helper()
-		err := lab.Until(ctx, fmt.Sprintf("%+v", want), func(ctx context.Context) error {
+		testenv.Until(t, time.Minute, fmt.Sprintf("%+v", want), func(ctx context.Context) error {
 			got, err := u.State(ctx)
 			got.Started = ""
 			if err == nil && got != want {
@@ -65,9 +63,6 @@ func TestUnitState(t *testing.T) {
 			}
 			return err
 		})
-		if err != nil {
-			t.Error(err)
-		}
 	}
 	running := lab.ServiceState{Running: true, PID: child.Pid}
 	systemctl(fmt.Sprintf("echo MainPID=%d; echo ExecMainCode=0; echo ExecMainStatus=0", running.PID))
@@ -103,12 +98,11 @@ echo MainPID=0; echo ExecMainCode=1; echo ExecMainStatus=2
 `
 	ruletest.NewRoot(t).Write("on-systemctl", script)
 	t.Setenv("TZ", "Asia/Kolkata")
-	adopted, err := Supervisor{}.State(t.Context(), thisMachine{}, supervisor.Program{Unit: "etcd.service"})
+	adopted, err := Supervisor{}.State(t.Context(), testenv.Host{}, supervisor.Program{Unit: "etcd.service"})
 	if err != nil {
 		t.Fatal(err)
 	}
-	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
-	defer cancel()
+	ctx := testenv.Within(t, time.Minute)
 	own, err := (&unit{name: "etcd.service"}).State(ctx)
 	if err != nil {
 		t.Fatal(err)
@@ -117,13 +111,6 @@ echo MainPID=0; echo ExecMainCode=1; echo ExecMainStatus=2
 	if own != want || adopted != want {
 		t.Errorf("got %+v and %+v, want %+v", own, adopted, want)
 	}
-}
-
-type thisMachine struct{ lab.Host }
-
-func (thisMachine) Run(ctx context.Context, c lab.Cmd) (lab.Output, error) {
-	out, err := exec.CommandContext(ctx, "/usr/bin/env", slices.Concat(c.Env, c.Argv)...).Output()
-	return lab.Output{Stdout: out}, err
 }
 
 func TestProcessBesideItsUnitProvesNoRestart(t *testing.T) {
