@@ -240,7 +240,7 @@ func (b *raised) find(name string) []string {
 			out = append(out, m.Name+":"+strings.TrimSpace(file))
 		}
 	}
-	filepath.WalkDir(b.home(), func(path string, d os.DirEntry, err error) error {
+	_ = filepath.WalkDir(b.home(), func(path string, d os.DirEntry, err error) error {
 		if err == nil {
 			if ok, _ := filepath.Match(name, d.Name()); ok {
 				out = append(out, path)

@@ -27,8 +27,9 @@ type network struct {
 	every  time.Duration // how often a connection is tried
 	within time.Duration // how long it may be silent then
 	dial   func(ctx context.Context, network, addr string) (net.Conn, error)
-	mu     sync.Mutex
-	jumps  map[string]*client
+
+	mu    sync.Mutex
+	jumps map[string]*client
 
 	password sudoPassword
 }

@@ -186,7 +186,8 @@ func TestBursts(t *testing.T) {
 	}
 	var got []string
 	for _, b := range r.Bursts {
-		got = append(got, fmt.Sprintf("%s: %d %s%s %v %t", Range{b.From, b.To}, b.Keys, b.Prefix, b.Namespace, b.Users, b.Time.IsZero()))
+		revisions := Range{From: b.From, To: b.To}
+		got = append(got, fmt.Sprintf("%s: %d %s%s %v %t", revisions, b.Keys, b.Prefix, b.Namespace, b.Users, b.Time.IsZero()))
 	}
 	if want := []string{"revision 12: 3 shop/ [alice] true", "revisions 15 to 16: 2 bank/rates/ [] true",
 		"revisions 19 to 1,022: 2 web [] false"}; !reflect.DeepEqual(got, want) {

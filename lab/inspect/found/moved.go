@@ -81,7 +81,7 @@ func (s *Server) resolveMember(ctx context.Context, ways []lab.Host, limit time.
 	ctx, cancel := context.WithTimeout(ctx, limit)
 	defer cancel()
 	led := make([][]string, len(ways))
-	lab.Each(ways, func(i int, h lab.Host) error {
+	_ = lab.Each(ways, func(i int, h lab.Host) error {
 		all, _ := address.Resolve(ctx, h, address.Host(listed)) // no answer is no evidence
 		led[i] = slices.DeleteFunc(all, isLoopback)
 		return nil
