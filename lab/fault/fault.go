@@ -179,7 +179,8 @@ func healAndStart(ctx context.Context, e *lab.Env, t lab.Selector, heal func(*la
 func wasReplaced(ctx context.Context, e *lab.Env, m *lab.Node) bool {
 	was, _ := lab.FindStatus(e.StatusesBefore, m.Name)
 	now, _ := lab.FindStatus(e.Look(ctx), m.Name)
-	return now.Absent || was.ID != "" && now.ID != "" && now.ID != was.ID
+	hasNewID := was.ID != "" && now.ID != "" && now.ID != was.ID
+	return now.Absent || hasNewID
 }
 
 // awaitSetup waits for the start script of a process, if it has one.

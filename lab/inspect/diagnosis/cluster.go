@@ -169,7 +169,8 @@ func hasSuccessor(hosts []found.Host, s *found.Server) bool {
 func (c *cluster) findServer(m etcd.Listed) *server {
 	for i, s := range c.servers {
 		listed, _ := s.FindListed(c.members)
-		if listed.ID == m.ID || s.Member == "" && s.Problem != "" && s.host.IsAt(m.PeerURLs) {
+		isUnidentified := s.Member == "" && s.Problem != ""
+		if listed.ID == m.ID || isUnidentified && s.host.IsAt(m.PeerURLs) {
 			return &c.servers[i]
 		}
 	}

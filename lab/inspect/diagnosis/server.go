@@ -63,9 +63,11 @@ func (s server) isCauseGone() bool {
 	return wasRefused && isAccepted
 }
 
-// fixCause is empty if a server without data lacks no permission but that for its data directory. Whatever gives it data creates that.
+// fixCause is empty if a server without data was denied only its data directory, or is denied nothing any more.
+// The repair that gives it data creates that directory.
 func (s server) fixCause() []lab.Advice {
-	if s.Cause.Kind == cause.Permission && s.DataState() == survey.NoData && (s.CauseIsGone || s.Cause.Denies(s.DataDir)) {
+	needsNoOtherPermission := s.CauseIsGone || s.Cause.Denies(s.DataDir)
+	if s.Cause.Kind == cause.Permission && s.DataState() == survey.NoData && needsNoOtherPermission {
 		return nil
 	}
 	return s.Cause.Fix(s.DataDir, s.User)

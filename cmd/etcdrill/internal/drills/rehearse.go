@@ -94,7 +94,8 @@ func (a commands) printRestoreTest(t *rehearsal.BackupTest, r rehearsal.Result, 
 	if r.RestoreSeconds > 0 {
 		fmt.Fprintf(a.Err, "restored on %s in %.1fs\n", lab.Counted(t.Members, "member"), r.RestoreSeconds)
 	}
-	if a.JSON() || r.Err != nil && t.Pick != rehearsal.PickAll || r.File == "" {
+	endsWithError := r.Err != nil && t.Pick != rehearsal.PickAll
+	if a.JSON() || endsWithError || r.File == "" {
 		return
 	}
 	links := ""
