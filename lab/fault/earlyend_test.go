@@ -54,15 +54,11 @@ func TestFaultsNoticeTheirEnd(t *testing.T) {
 			b := b.in(t)
 			e := b.env(name)
 			b.aim(f, e)
-			if err := f.Inject(t.Context(), e); err != nil {
-				t.Fatal(err)
-			}
+			heal := b.begin(f, e)
 			if evidence := findEnd(t, f, e); evidence != "" {
 				t.Errorf("it is active, but FindEnd says: %s", evidence)
 			}
-			if err := f.Heal(t.Context(), e); err != nil {
-				t.Fatal(err)
-			}
+			heal()
 			awaitEnd(t, f, e)
 			b.ready(3)
 		})
