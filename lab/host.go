@@ -106,7 +106,7 @@ func UploadFile(ctx context.Context, h Host, path string, mode fs.FileMode, file
 type Cmd struct {
 	Argv  []string
 	Env   []string // additional "NAME=value"; the host's own environment stays
-	Dir   string   // working directory; empty means the host's Dir
+	Dir   string   // working directory, absolute or relative to the host's Dir
 	Stdin io.Reader
 	// Stdout gets what the command prints while it prints it. nil keeps it for
 	// Output.
@@ -214,8 +214,8 @@ type Service interface {
 	Stop(ctx context.Context) error
 
 	// Signal sends "KILL", "STOP" or "CONT" to the process itself. It returns
-	// when the signal was delivered, for KILL when the process is gone. A
-	// process that does not run gives ErrNotRunning.
+	// when the signal was sent, for KILL when the process is gone. State may show
+	// a pause only later. A process that does not run gives ErrNotRunning.
 	Signal(ctx context.Context, name string) error
 
 	// State looks at the process.

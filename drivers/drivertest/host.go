@@ -97,6 +97,10 @@ func Commands(t *testing.T, h lab.Host) {
 		if err != nil || string(out.Stdout) != "/\n" {
 			t.Errorf("in another directory: %q, %v", out.Stdout, err)
 		}
+		out, err = h.Run(limit(t), lab.Cmd{Argv: []string{"pwd"}, Dir: "."})
+		if err != nil || string(out.Stdout) != h.Dir()+"\n" {
+			t.Errorf("in a relative directory: %q, %v", out.Stdout, err)
+		}
 	})
 	t.Run("exit", func(t *testing.T) {
 		reportExits(t, h, nil)

@@ -59,9 +59,7 @@ func (h *host) Run(ctx context.Context, c lab.Cmd) (lab.Output, error) {
 	cmd.Env = append(environ(), "PATH="+bin+string(os.PathListSeparator)+os.Getenv("PATH"))
 	cmd.Env = append(append(cmd.Env, h.env...), c.Env...)
 	cmd.Env = append(cmd.Env, labels(h.lab, h.id, h.Name())...)
-	if cmd.Dir = c.Dir; cmd.Dir == "" {
-		cmd.Dir = h.Dir()
-	}
+	cmd.Dir = h.path(c.Dir)
 	var stdout, stderr bytes.Buffer
 	cmd.Stdout, cmd.Stderr = &stdout, &stderr
 	broken := make(chan error, 1)
