@@ -95,15 +95,13 @@ func (o *undoOperation) listMembers() (hosts []string) {
 }
 
 func (o *undoOperation) onEach(do func(*reset, context.Context, lab.Host) error) func(context.Context, *lab.Env) error {
-	return func(ctx context.Context, e *lab.Env) error {
-		return lab.Each(o.Resets, func(_ int, r *reset) error {
-			m, err := e.Node(r.Host)
-			if err != nil {
-				return err
-			}
-			return do(r, ctx, m.Host)
-		})
-	}
+	return operation.ForEach(o.Resets, func(ctx context.Context, e *lab.Env, r *reset) error {
+		m, err := e.Node(r.Host)
+		if err != nil {
+			return err
+		}
+		return do(r, ctx, m.Host)
+	})
 }
 
 func (o *undoOperation) startAgain(ctx context.Context, e *lab.Env) error {
