@@ -212,7 +212,7 @@ func (i *Import) Do(ctx context.Context, e *lab.Env, file string) (name string, 
 	return u.name, err
 }
 
-// replaceDamaged replaces the same backup in the store if that is damaged. It refuses
+// replaceDamaged replaces the same backup in the store if that is proven damaged. It refuses
 // to replace another backup of the same name, and encrypted data, because the new
 // parts are not encrypted.
 func (s Store) replaceDamaged(ctx context.Context, name string, index []byte, parts []part, identity string) error {
@@ -232,7 +232,7 @@ func (s Store) replaceDamaged(ctx context.Context, name string, index []byte, pa
 	if err != nil {
 		return err
 	}
-	if err := there.Verify(ctx, identity); err == nil || strings.HasSuffix(there.File, ageExt) {
+	if err := there.Verify(ctx, identity); lab.VerdictOf(err) != lab.Fail || strings.HasSuffix(there.File, ageExt) {
 		return err
 	}
 	if err := s.removeEntry(ctx, there); err != nil {
@@ -363,6 +363,9 @@ func (u *unpacking) large(f member) error {
 	n, err := io.Copy(io.MultiWriter(out, sum), u.in)
 	if cerr := out.Close(); cerr != nil {
 		return cerr
+	}
+	if isWriteError(err) {
+		return err
 	}
 	if err != nil {
 		return u.refuse("a complete tar archive", err.Error())

@@ -108,6 +108,35 @@ func TestBrokenDownloadIsNoDamagedSnapshot(t *testing.T) {
 	}
 }
 
+func TestImportReplacesOnlyABackupThatIsKnownToBeDamaged(t *testing.T) {
+	t.Parallel()
+	e := up(t, 1)
+	host := e.Nodes[0].Host
+	dir := filepath.Join(host.Dir(), "store")
+	_, _, err := (&backup.SaveSnapshot{Store: dir, NoBoot: true}).Do(t.Context(), e)
+	testenv.Must(t, err)
+	store, err := backup.OpenStore(e, dir)
+	testenv.Must(t, err)
+	saved, err := store.Find(t.Context(), backup.OfData, backup.Latest)
+	testenv.Must(t, err)
+	archive := filepath.Join(t.TempDir(), "out.tar")
+	testenv.Must(t, saved.Export(t.Context(), archive, "", backup.Packing{}))
+	importThrough := func(h lab.Host) error {
+		e.InventoryHost = func(string) (lab.Host, error) { return h, nil }
+		_, err := (&backup.Import{Store: "ssh://rack1" + dir}).Do(t.Context(), e, archive)
+		testenv.Must(t, saved.Verify(t.Context(), ""))
+		return err
+	}
+
+	if err := importThrough(cutOff{host}); err == nil || !strings.Contains(err.Error(), "connection lost") {
+		t.Errorf("over a broken connection: got %v, want its error", err)
+	}
+	testenv.Must(t, os.Truncate(saved.File, 100))
+	testenv.Must(t, importThrough(host))
+	testenv.Must(t, os.Remove(saved.File))
+	testenv.Must(t, importThrough(host))
+}
+
 func TestStoreOnHost(t *testing.T) {
 	t.Parallel()
 	e := up(t, 1)

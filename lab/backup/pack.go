@@ -140,5 +140,15 @@ func decrypt(kind, name string, r io.Reader, identity string) (io.Reader, error)
 }
 
 func notWhole(kind, name string, err error) error {
+	if isWriteError(err) {
+		return fmt.Errorf("the unpacked copy of %s %s can't be written: %w", kind, name, err)
+	}
 	return lab.Failf("%s %s can't be unpacked: %s", kind, name, err)
+}
+
+// isWriteError tells that unpacking has failed at its destination, as on a full disk. That says nothing about the packed
+// file, which is open by then and is only read.
+func isWriteError(err error) bool {
+	failed, isOfFile := errors.AsType[*os.PathError](err)
+	return isOfFile && failed.Op != "read"
 }

@@ -168,7 +168,7 @@ func (a *archive) save(in *bufio.Reader, size int64) (string, error) {
 	dir := os.TempDir()
 	var there syscall.Statfs_t
 	if err := syscall.Statfs(dir, &there); err != nil {
-		return "", fmt.Errorf("%s: %w", dir, err)
+		return "", &fs.PathError{Op: "statfs", Path: dir, Err: err}
 	}
 	if free := int64(there.Bavail) * int64(there.Bsize); size > free {
 		return "", lab.Failf("snapshot %s needs %s when unpacked, and %s has only %s left. Set TMPDIR to use another directory",

@@ -130,6 +130,15 @@ func TestSnapshotFiles(t *testing.T) {
 	}
 }
 
+func TestUnusableTempDirIsNoDamagedSnapshot(t *testing.T) {
+	dir := place(t, given{"a.gz", gzipped(t, whole(t))})
+	t.Setenv("TMPDIR", filepath.Join(dir, "missing"))
+	_, err := OpenSnapshotFile(t.Context(), filepath.Join(dir, "a.gz"), "")
+	if lab.VerdictOf(err) != lab.Error || !errors.Is(err, os.ErrNotExist) {
+		t.Errorf("got %v, want the error of the directory", err)
+	}
+}
+
 func TestNoSnapshotInFile(t *testing.T) {
 	t.Setenv("TMPDIR", t.TempDir())
 	plain := whole(t)
