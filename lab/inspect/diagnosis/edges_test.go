@@ -219,8 +219,29 @@ func TestAMissingDataDirectoryGetsNoNewOwner(t *testing.T) {
 	s.m3.Cause = cause.Cause{Kind: cause.Permission, Line: "fatal: error listing data dir: /var/lib/etcd"}
 	check("in the words of etcd 3.4", s.diagnose(), "[Rebuild]", "!chown")
 	s.m3.Cause.Line = "open /key: permission denied"
+	check("another file is denied", s.diagnose(), "make it readable", "Before:", "!chown")
 	s.m3.CauseIsGone = true
 	check("after the fix of another file", s.diagnose(), "seems to be fixed", "!chown")
+}
+
+func TestACauseThatIsGoneNeedsNoFix(t *testing.T) {
+	check := ruletest.Phrases(t)
+	for kind, fix := range map[cause.Kind]string{
+		cause.DiskFull:    "free some space",
+		cause.PortInUse:   "stop the process",
+		cause.UnknownFlag: "remove the flag",
+		cause.Certificate: "restore the certificate",
+	} {
+		s := newRuleSite().failed(kind, 3)
+		check("it remains", s.diagnose(), "[Start]", fix, "Before:", "!seems to be fixed")
+		s.m3.CauseIsGone = true
+		check("it is gone", s.diagnose(), "[Start]", "Its last start failed", "seems to be fixed", "!"+fix, "!Before:")
+		s.m3.Restarting = true
+		check("a restart loop may still meet it", s.diagnose(), "Its last start failed", fix, "Before:", "!seems to be fixed")
+		s.m3.Restarting = false
+		check("without a quorum", s.stopped(2).diagnose(), "[RecoverQuorum]", "!"+fix, "!Before:", "!Failed:true")
+		check("without data", s.wiped(3).diagnose(), "seems to be fixed", "!"+fix, "!Before:")
+	}
 }
 
 func TestANodeOutsideTheMemberListCountsOnlyInASplitBrain(t *testing.T) {

@@ -39,9 +39,14 @@ func (c *cluster) explainServer(s server) []Finding {
 	f.Remedy.Failed = s.PID == 0 && s.HasFailed() && (s.Cause.Kind == "" || s.Cause.IsDamage())
 	f.Remedy.Alone = s.Only != ""
 	f.Remedy.Before = s.fixCause()
-	if s.isCauseGone() && f.Remedy.Kind != Start { // a start is advised anyway, and shows whether that was all
+	startsByItself := f.Remedy.Kind == Start && (s.Restarting || s.Supervision.Retries)
+	switch {
+	case !s.isCauseGone():
+	case startsByItself: // its log is recent, and its next start is the better test
+		f.Remedy.Before = s.Cause.Fix(s.DataDir, s.User)
+		f.Fix = slices.Concat(f.Remedy.Before, s.adviseStart())
+	default:
 		f.What += ". That seems to be fixed by now"
-		f.Remedy.Before = nil
 	}
 	switch {
 	case c.serves:
@@ -63,14 +68,19 @@ func (s server) isCauseGone() bool {
 	return wasRefused && isAccepted
 }
 
-// fixCause is empty if a server without data was denied only its data directory, or is denied nothing any more.
-// The repair that gives it data creates that directory.
+// fixCause lists what a person must still do on the host before the server can start.
 func (s server) fixCause() []lab.Advice {
-	needsNoOtherPermission := s.CauseIsGone || s.Cause.Denies(s.DataDir)
-	if s.Cause.Kind == cause.Permission && s.DataState() == survey.NoData && needsNoOtherPermission {
+	fix := s.Cause.Fix(s.DataDir, s.User)
+	isDeniedWithoutData := s.Cause.Kind == cause.Permission && s.DataState() == survey.NoData
+	switch {
+	case s.isCauseGone():
 		return nil
+	case isDeniedWithoutData && s.Cause.Denies(s.DataDir): // the repair that gives it data creates that directory
+		return nil
+	case isDeniedWithoutData && !s.HasDir: // a command on the missing directory would fail
+		return slices.DeleteFunc(fix, func(a lab.Advice) bool { return a.Place == lab.PlaceHost })
 	}
-	return s.Cause.Fix(s.DataDir, s.User)
+	return fix
 }
 
 func (s server) newFinding(urgency Urgency, what string, fix ...lab.Advice) Finding {
@@ -129,7 +139,7 @@ func (c *cluster) explainStopped(s server, name string) Finding {
 		return s.newFinding(Now, because, append(hostFix, lab.Comment("then run etcdrill again"))...).with(Start)
 	case hostFix != nil:
 		return s.newFinding(Now, because, append(hostFix, s.adviseStart()...)...).with(Start)
-	case s.HasFailed():
+	case s.HasFailed() && !s.isCauseGone():
 		return s.newFinding(Now, stopped+", for a reason that etcdrill doesn't know"+log, s.Fill(s.Manager.Start)...).with(ReadLog)
 	case s.Data != survey.Present:
 		fix := append(lab.Comments("etcdrill could not find out where its data is. Check before you start it"), s.Fill(s.Manager.Start)...)

@@ -47,7 +47,7 @@ func explainSplits(s *Survey) (out []Finding) {
 		findings := append([]Finding{c.explainSplit(c.split).with(KeepSide)}, c.explainCopies()...)
 		for _, x := range c.servers {
 			findings = slices.Concat(findings, explainDisk(x), explainHazards(x), c.explainBlocked(x), c.explainLonePeerTLS(x))
-			if fix := x.Cause.Fix(x.DataDir, x.User); fix != nil && x.PID == 0 && !x.isCauseGone() {
+			if fix := x.fixCause(); fix != nil && x.PID == 0 {
 				f := newFinding(Now, x.host.Name, "etcd can't start, because "+x.Cause.String(), fix, memberDown)
 				f.Remedy = Remedy{Member: x.host.Name, Cause: x.Cause.Kind, Before: fix}
 				findings = append(findings, f)

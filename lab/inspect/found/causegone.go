@@ -23,8 +23,13 @@ func (s *Server) retestCause(ctx context.Context, h lab.Host) {
 		s.CauseIsGone = isKnown && !isShadowed
 		return
 	}
+	closed, wasOpened := s.testParents(ctx, h)
+	if closed != "" {
+		s.Cause.Kind = cause.ClosedParent
+		s.Cause.Path = closed
+	}
 	s.causeRemains = s.Cause.Kind == cause.NoBinary && s.lacksBinary
-	s.CauseIsGone = s.isCauseGone(ctx, h)
+	s.CauseIsGone = wasOpened || s.isCauseGone(ctx, h)
 }
 
 func (s *Server) isCauseGone(ctx context.Context, h lab.Host) bool {

@@ -76,7 +76,6 @@ func (o *Host) ReadDetails(ctx context.Context, h lab.Host) {
 		s.readCause(ctx, h)
 		s.NewWAL = s.hasNewWAL(ctx, h)
 	}
-	o.findClosedParents(ctx, h)
 	o.readCopies(ctx, h, copies)
 }
 

@@ -13,21 +13,17 @@ import (
 //go:embed parents.sh
 var parentsScript string
 
-// findClosedParents finds the directory to blame where etcd lacks a permission above its data. A new owner of the data
+// testParents finds the directory to blame where etcd lacks a permission above its data. A new owner of the data
 // would not help then. It also notices that the way to a missing data directory has been opened since.
-func (o *Host) findClosedParents(ctx context.Context, h lab.Host) {
-	for _, s := range o.Servers {
-		if s.Cause.Kind != cause.Permission || s.User == "" || s.DataDir == "" || s.DataDir != s.Settings.DataDir {
-			continue
-		}
-		dir, isTested := strings.CutSuffix(s.run(ctx, h, parentsScript, s.User, s.DataDir), "\n")
-		lacksDir := s.Data == survey.Missing && !s.HasDir
-		switch {
-		case dir != "":
-			s.Cause.Kind = cause.ClosedParent
-			s.Cause.Path = dir
-		case isTested && lacksDir && s.Cause.DeniesListing(s.DataDir):
-			s.CauseIsGone = true
-		}
+func (s *Server) testParents(ctx context.Context, h lab.Host) (closed string, wasOpened bool) {
+	isTestable := s.User != "" && s.DataDir != "" && s.DataDir == s.Settings.DataDir
+	if s.Cause.Kind != cause.Permission || !isTestable {
+		return "", false
 	}
+	closed, isTested := strings.CutSuffix(s.run(ctx, h, parentsScript, s.User, s.DataDir), "\n")
+	if closed != "" || !isTested {
+		return closed, false
+	}
+	lacksDir := s.Data == survey.Missing && !s.HasDir
+	return "", lacksDir && s.Cause.DeniesListing(s.DataDir)
 }

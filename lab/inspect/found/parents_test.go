@@ -15,8 +15,7 @@ func TestAClosedParentIsBlamedOnlyUntilItIsOpened(t *testing.T) {
 		s := &Server{User: "etcd", DataDir: dir, Record: survey.Record{Data: survey.Missing, HasDir: hasDir}}
 		s.Settings.DataDir = dir
 		s.Cause = cause.Cause{Kind: cause.Permission, Line: line}
-		o := Host{Servers: []*Server{s}}
-		o.findClosedParents(t.Context(), &ruletest.Host{Prints: map[string]string{"": closed}})
+		s.retestCause(t.Context(), &ruletest.Host{Prints: map[string]string{"": closed}})
 		return ruletest.Show(s.Cause.Kind, "gone", s.CauseIsGone)
 	}
 	for _, line := range []string{"error listing data dir: " + dir, "failed to list data directory: open " + dir + ": permission denied"} {
