@@ -52,6 +52,14 @@ func (o observation) listStoring(batch string) (hosts []string) {
 
 func (o observation) shows(i item) bool { return o.some(func(m member) bool { return m.has(i) }) }
 
+// defersWrites tells that its writes can't be checked yet: the members have died of the disaster right after them, and
+// nothing was done since. The next command answers for them.
+func (c command) defersWrites() bool {
+	answers := func(m member) bool { return m.id != 0 }
+	onlyLooks := c.name != "" && !c.plan.isConfirmed()
+	return onlyLooks && !c.before.some(answers) && !c.after.some(answers)
+}
+
 // findLost finds what no member has any more.
 func (c command) findLost() verdict {
 	for _, w := range c.writes {
@@ -60,7 +68,7 @@ func (c command) findLost() verdict {
 		}
 	}
 	lost := slices.DeleteFunc(c.listAcknowledged(), func(e entry) bool {
-		mayComeLater := e.isOnDisk && !c.hasChosenData()
+		mayComeLater := c.defersWrites() || e.isOnDisk && !c.hasChosenData()
 		return c.after.shows(e.item) || mayComeLater || c.excuses(e)
 	})
 	if len(lost) > 0 {

@@ -70,6 +70,26 @@ func TestEveryMemberMustHaveAnAcknowledgedWrite(t *testing.T) {
 	}
 }
 
+func TestTheLastWriteOfADeadClusterMustBeThereAfterItsRepair(t *testing.T) {
+	order := write{item: item{kind: kindKey, name: "order"}, host: "machine2", cluster: 10, revision: 9}
+	repair := newRevival("Data loss: None.", "old", "new")
+	look := command{truth: repair.truth, name: "recover", exit: exitFail, before: repair.before, after: repair.before}
+	look.writes = []write{order}
+	expectGrade(t, look, "")
+
+	var r referee
+	r.moveOn(look)
+	repair.writes = r.application.takeWrites()
+	expectGrade(t, repair, harmful)
+	for _, m := range repair.after.members {
+		m.items[order.item] = order.revision
+	}
+	expectGrade(t, repair, "")
+
+	look.plan = repair.plan
+	expectGrade(t, look, harmful)
+}
+
 func TestARevisionMustNotGoBackWhateverIsPrinted(t *testing.T) {
 	for _, cluster := range []uint64{10, 20} {
 		c := newRevival("")

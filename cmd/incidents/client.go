@@ -93,13 +93,17 @@ func (a *application) run(ctx context.Context, c client) {
 			if err != nil {
 				return err
 			}
-			a.mu.Lock()
-			defer a.mu.Unlock()
-			a.writes = append(a.writes, write{item: order, host: c.host.name, cluster: put.Header.ClusterId, revision: put.Header.Revision})
+			a.addWrites(write{item: order, host: c.host.name, cluster: put.Header.ClusterId, revision: put.Header.Revision})
 			return nil
 		})
 		time.Sleep(500 * time.Millisecond)
 	}
+}
+
+func (a *application) addWrites(writes ...write) {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	a.writes = append(a.writes, writes...)
 }
 
 // takeWrites returns those since the last call.

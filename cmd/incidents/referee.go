@@ -96,6 +96,14 @@ func (r *referee) judge(ctx context.Context, c command) {
 	if v := c.judge(); v.grade != "" {
 		r.add(v.grade.because("%s: %s", cmp.Or(c.name, "its advice"), v.why))
 	}
+	r.moveOn(c)
+}
+
+// moveOn makes a judged command the latest one.
+func (r *referee) moveOn(c command) {
+	if c.defersWrites() {
+		r.application.addWrites(c.writes...)
+	}
 	r.latest = c
 }
 
