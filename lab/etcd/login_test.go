@@ -11,6 +11,7 @@ import (
 	clientv3 "go.etcd.io/etcd/client/v3"
 
 	"github.com/etcdrill/etcdrill/drivers/local/labtest"
+	"github.com/etcdrill/etcdrill/fixtures/testenv"
 	"github.com/etcdrill/etcdrill/lab"
 	"github.com/etcdrill/etcdrill/lab/etcd"
 )
@@ -128,5 +129,24 @@ func TestOnlyAWrongPasswordIsCalledRefused(t *testing.T) {
 		if got := etcd.RefusesPassword(t.Context(), l.Cluster, l.Nodes[0]); got != want {
 			t.Errorf("%s: refused is %t", password, got)
 		}
+	}
+}
+
+func TestAQuorumIsSeenWithoutALogin(t *testing.T) {
+	if testing.Short() {
+		t.Skip("starts etcd")
+	}
+	t.Parallel()
+	l := labtest.Up(t, 2, 0, func(s *lab.Spec) {
+		s.TLS = "off"
+		s.Flags = map[string]string{"bcrypt-cost": "4"}
+	})
+	l.Client(t, func(ctx context.Context, cli *clientv3.Client) error { return labtest.EnableAuth(ctx, cli, "right") })
+	check := func(ctx context.Context) error { return etcd.CheckQuorum(ctx, l.Cluster, l.Nodes[0]) }
+	testenv.Until(t, time.Minute, "a quorum", check)
+
+	testenv.Must(t, l.Nodes[1].Etcd.Signal(t.Context(), "KILL"))
+	if check(t.Context()) == nil {
+		t.Error("one of two members was taken for a quorum")
 	}
 }

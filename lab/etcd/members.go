@@ -223,3 +223,12 @@ func ServesNow(ctx context.Context, c *lab.Cluster, through ...*lab.Node) error 
 	defer cancel()
 	return Serves(ctx, c, through...)
 }
+
+// CheckQuorum is ServesNow for a caller that may lack a login. etcd checks the permission for a linearizable read only after a
+// quorum has confirmed its leader, so a refusal proves one too.
+func CheckQuorum(ctx context.Context, c *lab.Cluster, through ...*lab.Node) error {
+	if err := ServesNow(ctx, c, through...); !needsLogin(err) {
+		return err
+	}
+	return nil
+}

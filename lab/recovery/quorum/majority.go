@@ -75,7 +75,7 @@ func (s *StartMajority) Steps(e *lab.Env) ([]operation.Step, error) {
 			limited, cancel := e.WithTimeout(ctx, 30*time.Second)
 			defer cancel()
 			err := lab.Until(limited, "a majority of the members to serve", func(ctx context.Context) error {
-				return etcd.ServesNow(ctx, e.Cluster, have...)
+				return etcd.CheckQuorum(ctx, e.Cluster, have...)
 			})
 			if err != nil && ctx.Err() == nil {
 				err = explainNoQuorum(ctx, e, all, err)
@@ -116,7 +116,7 @@ func startBest(ctx context.Context, e *lab.Env, asleep, all []*lab.Node, d plan.
 	limited, cancel := e.WithTimeout(ctx, 15*time.Second+time.Duration(len(all)-1)*hashLimit)
 	defer cancel()
 	err = lab.Until(limited, "the members with the longest logs to serve", func(ctx context.Context) error {
-		return etcd.ServesNow(ctx, e.Cluster, best...)
+		return etcd.CheckQuorum(ctx, e.Cluster, best...)
 	})
 	if err != nil {
 		e.Note("", "%s. Starting the others too", err)
