@@ -48,6 +48,9 @@ func (f DataFiles) IsBehind(log Log) bool {
 		slices.ContainsFunc(f.snapshots, func(name string) bool { return strings.HasSuffix(name, "-"+index+".snap") })
 }
 
+// IsAhead tells whether the database has applied entries that the log lacks. The log must have been read after the database.
+func (f DataFiles) IsAhead(log Log) bool { return log.End.Index > 0 && log.End.Index < f.Applied }
+
 // DatabasePath is where a member has its database.
 func DatabasePath(dataDir string) string { return path.Join(dataDir, "member", "snap", "db") }
 

@@ -179,6 +179,8 @@ func fromFiles(files datadir.DataFiles, log datadir.Log) Kind {
 		return WALDamaged
 	case files.WAL && files.IsBehind(log):
 		return DatabaseBehind
+	case files.IsAhead(log) && len(files.Members()) == 1: // no leader could send it the missing entries
+		return WALBehind
 	}
 	return ""
 }

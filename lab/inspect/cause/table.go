@@ -27,6 +27,7 @@ const (
 	WALMissing       Kind = "wal-missing"
 	WALDamaged       Kind = "wal-damaged"
 	WALIncomplete    Kind = "wal-incomplete"
+	WALBehind        Kind = "wal-behind"
 	LogBehind        Kind = "log-behind"
 	DatabaseBehind   Kind = "database-behind"
 	DatabaseDamaged  Kind = "database-damaged"
@@ -127,6 +128,9 @@ func table() []row {
 	}, {
 		kind: WALDamaged, fatal: []string{"crc mismatch", "max entry size limit exceeded", "cannot use none as id", "failed to read WAL", "read wal error"},
 		says: "its WAL is damaged", damage: true,
+	}, {
+		kind: WALBehind, // only its files show it
+		says: "its WAL is shorter than what its database has applied, so it would ignore writes", damage: true,
 	}, {
 		kind: LogBehind, fatal: []string{"is out of range [lastIndex(", "conflict with committed entry"},
 		says: "its WAL lacks entries that it had acknowledged to the leader, as happens when a disk is replaced with an older copy",

@@ -16,6 +16,7 @@ import (
 	"github.com/etcdrill/etcdrill/fixtures/testenv"
 	"github.com/etcdrill/etcdrill/lab"
 	"github.com/etcdrill/etcdrill/lab/etcd"
+	"github.com/etcdrill/etcdrill/lab/inspect/cause"
 	"github.com/etcdrill/etcdrill/lab/inspect/found"
 	"github.com/etcdrill/etcdrill/lab/inspect/survey"
 	"github.com/etcdrill/etcdrill/lab/supervisor/supervisors"
@@ -136,4 +137,10 @@ func TestMemberThatWasStartedWithoutItsWAL(t *testing.T) {
 		}
 		return nil
 	})
+
+	var stopped survey.Record
+	testenv.Must(t, m.Etcd.Signal(t.Context(), "KILL"), stopped.ReadFiles(t.Context(), m))
+	if stopped.Cause.Kind != cause.WALBehind || stopped.CanStart() {
+		t.Errorf("once it has stopped: got %q, want a reason not to start it", stopped.Cause.Kind)
+	}
 }

@@ -26,5 +26,5 @@ func (s *Server) hasNewWAL(ctx context.Context, h lab.Host) bool {
 	}
 
 	log, err := files.ReadLog(ctx, s.Node(h)) // after the database, so that a sound one can't be behind
-	return err == nil && log.End.Index > 0 && log.End.Index < files.Applied
+	return err == nil && files.IsAhead(log)
 }

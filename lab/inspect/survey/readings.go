@@ -155,6 +155,10 @@ func (r *Record) ReadFiles(ctx context.Context, m *lab.Node) error {
 		r.read.files = nil
 		err = r.ReadStored(ctx, m)
 	}
+	if err == nil && r.Stored.IsAhead(r.Log) { // And it only seems so if it has run since its log was read.
+		r.read.log = nil
+		err = r.readLog(ctx, m)
+	}
 	r.Cause = cause.Explain(r.Stored, r.Log, r.Cause)
 	return err
 }
