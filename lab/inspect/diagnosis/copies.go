@@ -127,28 +127,6 @@ func (c *cluster) explainNewer(x stored) Finding {
 	return f
 }
 
-// AdviseStops is for a repair of certificates. It names the running members that would then serve clients with less data
-// than an unused copy has.
-func AdviseStops(findings []Finding) (stops []Finding) {
-	at := slices.IndexFunc(findings, func(f Finding) bool { return f.Remedy.Kind == RestoreCopy })
-	serves := func(s server) bool { return s.Answer.Serves() }
-	if at < 0 || slices.ContainsFunc(findings[at].servers, serves) {
-		return nil
-	}
-	for _, s := range findings[at].servers {
-		if !s.Runs() && !s.Starting {
-			continue
-		}
-		stop := lab.Comment("stop its etcd, and keep it from restarting")
-		if s.Unit != "" {
-			stop = lab.OnHost("systemctl", "stop", s.Unit)
-		}
-		const what = "with valid certificates, its etcd would serve clients without the writes that only an unused copy may have"
-		stops = append(stops, newFinding(Now, s.host.Name, what, []lab.Advice{stop}, splitBrain))
-	}
-	return stops
-}
-
 func adviseSave(best stored) []lab.Advice {
 	switch hasShell := !best.on.Supervision.NoShell; {
 	case !hasShell && best.InUse && best.on.DataState() != survey.Damaged: // That command starts etcd on a copy.

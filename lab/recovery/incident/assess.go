@@ -86,7 +86,8 @@ func (r *Recovery) assessCluster(ctx context.Context, bare *lab.Cluster) (*Asses
 	if plan, err := p.planRenewal(ctx, bare); plan != nil || err != nil {
 		if stops := diagnosis.AdviseStops(a.Findings); len(stops) > 0 {
 			a.Findings = slices.Concat(stops, a.Findings)
-			err = cmp.Or(err, lab.Failf("stop etcd as shown above, and run this again. It then renews the certificates, and offers that copy"))
+			const next = "stop etcd as shown above, and run this again. It then renews the certificates, and asks which data to keep"
+			err = cmp.Or(err, lab.Failf(next))
 		}
 		return a.with([]*Plan{plan}, err), ctx.Err()
 	}
