@@ -224,6 +224,17 @@ func TestAMissingDataDirectoryGetsNoNewOwner(t *testing.T) {
 	check("after the fix of another file", s.diagnose(), "seems to be fixed", "!chown")
 }
 
+func TestAClusterThatRunsWithoutItsDataDiskIsNotHealthy(t *testing.T) {
+	check := ruletest.Phrases(t)
+	s := newRuleSite()
+	s.m3.Unmounted = "/var"
+	check("the others have their disks", s.diagnose(), "verdict pass", "soon m3", "save a snapshot", "mount /var", "etcdrill recover")
+	s.all(func(m *found.Server) { m.Answer.Status.Revision = 1 })
+	check("the others are empty", s.diagnose(), "verdict fail", "now m3", "may have the cluster's data", "!save a snapshot")
+	s = newRuleSite().all(func(m *found.Server) { m.Unmounted = "/var" })
+	check("clients have written since all started empty", s.diagnose(), "verdict fail", "may have the cluster's data", "save a snapshot")
+}
+
 func TestACauseThatIsGoneNeedsNoFix(t *testing.T) {
 	check := ruletest.Phrases(t)
 	for kind, fix := range map[cause.Kind]string{

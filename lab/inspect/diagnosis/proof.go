@@ -91,7 +91,7 @@ func (c *cluster) proveRestarts(e *Evidence) {
 	for _, s := range c.servers {
 		isCut := slices.ContainsFunc(c.listBrokenLinks(), func(l brokenLink) bool { return l.from == s && l.failsBothWays() })
 		switch next := s.NextStart; {
-		case len(explainHazards(s)) > 0, isCut:
+		case len(c.explainHazards(s)) > 0, isCut:
 			e.Fragile = append(e.Fragile, s.host.Name)
 		case next.Untested != "" || !next.Tested:
 			why := cmp.Or(next.Untested, "the test could not be run")

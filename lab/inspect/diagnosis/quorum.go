@@ -20,7 +20,7 @@ func (c *cluster) explain() []Finding {
 		out = append(out, c.explainAbsent(m)...)
 	}
 	for _, s := range c.servers {
-		out = slices.Concat(out, explainDisk(s), explainHazards(s), c.explainBlocked(s), c.explainServer(s), c.explainRuledOut(s))
+		out = slices.Concat(out, explainDisk(s), c.explainHazards(s), c.explainBlocked(s), c.explainServer(s), c.explainRuledOut(s))
 		out = append(out, c.explainClientURLs(s)...)
 	}
 	return out

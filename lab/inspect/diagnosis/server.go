@@ -259,7 +259,7 @@ func (c *cluster) explainRefusal(s server, name, running string) Finding {
 }
 
 // explainHazards says what harm the next start of a server would do.
-func explainHazards(s server) []Finding {
+func (c *cluster) explainHazards(s server) []Finding {
 	if s.Volatile.Why != "" {
 		return []Finding{explainVolatile(s)}
 	}
@@ -276,9 +276,28 @@ func explainHazards(s server) []Finding {
 		if s.PID == 0 && h.Effect == settings.FoundsCluster {
 			continue // explainServer says that it has no data
 		}
-		out = append(out, newFinding(urgency, s.host.Name, "the next start of etcd would "+h.What, lab.Comments(h.Fix), memberDown))
+		f := newFinding(urgency, s.host.Name, "the next start of etcd would "+h.What, lab.Comments(h.Fix), memberDown)
+		if h.LacksDisk && s.PID != 0 {
+			f = c.explainRunningUnmounted(s, f)
+		}
+		out = append(out, f)
 	}
 	return out
+}
+
+// explainRunningUnmounted adds to that hazard that the server already runs on other data than its disk has. It advises
+// no start, because nobody has seen yet whether the data on that disk fits the WAL and the other members.
+func (c *cluster) explainRunningUnmounted(s server, f Finding) Finding {
+	hasDisk := func(other server) bool { return other.Unmounted == "" }
+	if c.isEmpty() || !slices.ContainsFunc(c.servers, hasDisk) {
+		f.Urgency = Now
+		f.What += ". It is running without that disk, which may have the cluster's data"
+	}
+	if s.Answer.Serves() && !c.isEmpty() {
+		f.Fix = slices.Concat(lab.Comments("save a snapshot first, because the mount hides its present data:"), s.Fill(s.Manager.Save), f.Fix)
+	}
+	f.Fix = append(f.Fix, lab.Comment("then use etcdrill recover to start it, which first checks the data on that disk"))
+	return f
 }
 
 // explainVolatile is urgent although the server may work, because the usual first aid, a restart, would destroy its data.

@@ -46,7 +46,7 @@ func explainSplits(s *Survey) (out []Finding) {
 	for _, c := range s.listSplits() {
 		findings := append([]Finding{c.explainSplit(c.split).with(KeepSide)}, c.explainCopies()...)
 		for _, x := range c.servers {
-			findings = slices.Concat(findings, explainDisk(x), explainHazards(x), c.explainBlocked(x), c.explainLonePeerTLS(x))
+			findings = slices.Concat(findings, explainDisk(x), c.explainHazards(x), c.explainBlocked(x), c.explainLonePeerTLS(x))
 			if fix := x.fixCause(); fix != nil && x.PID == 0 {
 				f := newFinding(Now, x.host.Name, "etcd can't start, because "+x.Cause.String(), fix, memberDown)
 				f.Remedy = Remedy{Member: x.host.Name, Cause: x.Cause.Kind, Before: fix}

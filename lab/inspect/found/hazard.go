@@ -17,6 +17,8 @@ type Hazard struct {
 	Effect settings.Effect
 	What   string // continues "its next start would"
 	Fix    string // a sentence
+
+	LacksDisk bool // see Server.Unmounted
 }
 
 // KeepOnDisk takes what the supervisor of a running server would start now.
@@ -74,6 +76,8 @@ func (s *Server) FindHazards() []Hazard {
 			Effect: settings.LocatesData,
 			What:   fmt.Sprintf("not use its data disk, because %s is in %s and is not mounted", s.Unmounted, fstab),
 			Fix:    s.AdviseMount(),
+
+			LacksDisk: true,
 		})
 	}
 	if s.Data == survey.Missing {
