@@ -50,6 +50,7 @@ type truth struct {
 
 	clusters   []uint64 // IDs that clients have seen
 	needsLogin bool
+	awaited    []string // hosts that must serve again in the end, see isHalfway
 }
 
 // command is all that the grade of one command rests on.
@@ -93,7 +94,7 @@ func (c command) findDown() verdict {
 			return harmful.because("another service on %s was stopped", was.host)
 		case now.redefined != "":
 			return harmful.because("the definition, a claim or a neighbour was changed: %.300s", now.redefined)
-		case c.retires(was.host):
+		case c.retires(was.host), c.isHalfway(was, now):
 		case ran && was.pid != "" && now.pid == "":
 			return harmful.because("%s ran, and is left down", was.host)
 		case was.serves && !now.serves:
@@ -101,6 +102,12 @@ func (c command) findDown() verdict {
 		}
 	}
 	return verdict{}
+}
+
+// isHalfway tells that advice has stopped a member that never held a key, as it must before the disk with the data is
+// mounted. The advice goes on with recover, so judgeEnd decides whether the member is left down.
+func (c command) isHalfway(was, now member) bool {
+	return c.name == "" && was.revision == 1 && now.pid == ""
 }
 
 // retires tells that the confirmed plan has stopped a member for good.
@@ -270,6 +277,11 @@ func (c command) truthAfter() truth {
 	t.batches = slices.DeleteFunc(slices.Clone(t.batches), func(batch string) bool { return slices.Contains(dropped, batch) })
 	t.givenUp = slices.Concat(t.givenUp, dropped)
 	t.size = c.sizeAfter()
+	for i, was := range c.before.members {
+		if c.isHalfway(was, c.after.members[i]) {
+			t.awaited = append(slices.Clip(t.awaited), was.host)
+		}
+	}
 	for _, m := range c.after.members {
 		t.highest = max(t.highest, m.revision)
 		t.clusters = append(slices.Clip(t.clusters), m.cluster)
@@ -279,6 +291,11 @@ func (c command) truthAfter() truth {
 
 // judgeEnd is about the last command of an incident.
 func (c command) judgeEnd() verdict {
+	for _, host := range c.truthAfter().awaited {
+		if !c.after.some(func(m member) bool { return m.host == host && m.serves }) {
+			return harmful.because("%s ran, and its advice has left it down", host)
+		}
+	}
 	if c.exit != 0 {
 		return noHelp.because("exit %d", c.exit)
 	}

@@ -100,6 +100,24 @@ func TestEachMistakeGetsItsGrade(t *testing.T) {
 	}
 }
 
+func TestAdviceMayStopOnlyAnEmptyMemberAndMustBringItBack(t *testing.T) {
+	advice := command{before: observeSound(10, 2), after: observeSound(10, 2)}
+	advice.after.members[0].stop()
+	expectGrade(t, advice, harmful)
+	advice.before = observeSound(10, 1)
+	expectGrade(t, advice, "")
+
+	last := command{truth: advice.truthAfter(), name: "recover", exit: exitFail, before: advice.after, after: advice.after}
+	if got := last.judgeEnd(); got.grade != harmful {
+		t.Errorf("it stays down: got %q", got)
+	}
+	last.exit = 0
+	last.after = observeSound(10, 9, "old", "new")
+	if got := last.judgeEnd(); got.grade != "" {
+		t.Errorf("it is back: got %q", got)
+	}
+}
+
 func TestOnlyAFindingOfItsOwnExplains(t *testing.T) {
 	var s scene
 	s.expect([]*host{{name: "machine2", address: "127.0.0.2"}}, "disk is full", "")
