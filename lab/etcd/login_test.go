@@ -112,16 +112,23 @@ func TestLogin(t *testing.T) {
 	}
 }
 
-func TestOnlyAWrongPasswordIsCalledRefused(t *testing.T) {
+// upWithPassword starts a lab whose root has the password "right".
+func upWithPassword(t *testing.T, members int) *labtest.Lab {
+	t.Helper()
 	if testing.Short() {
 		t.Skip("starts etcd")
 	}
-	t.Parallel()
-	l := labtest.Up(t, 1, 0, func(s *lab.Spec) {
+	l := labtest.Up(t, members, 0, func(s *lab.Spec) {
 		s.TLS = "off"
 		s.Flags = map[string]string{"bcrypt-cost": "4"}
 	})
 	l.Client(t, func(ctx context.Context, cli *clientv3.Client) error { return labtest.EnableAuth(ctx, cli, "right") })
+	return l
+}
+
+func TestOnlyAWrongPasswordIsCalledRefused(t *testing.T) {
+	t.Parallel()
+	l := upWithPassword(t, 1)
 	for password, want := range map[string]bool{"wrong": true, "right": false} {
 		if err := etcd.SaveLogin(l.Dir, etcd.Login{User: "root", Password: password}); err != nil {
 			t.Fatal(err)
@@ -133,15 +140,8 @@ func TestOnlyAWrongPasswordIsCalledRefused(t *testing.T) {
 }
 
 func TestAQuorumIsSeenWithoutALogin(t *testing.T) {
-	if testing.Short() {
-		t.Skip("starts etcd")
-	}
 	t.Parallel()
-	l := labtest.Up(t, 2, 0, func(s *lab.Spec) {
-		s.TLS = "off"
-		s.Flags = map[string]string{"bcrypt-cost": "4"}
-	})
-	l.Client(t, func(ctx context.Context, cli *clientv3.Client) error { return labtest.EnableAuth(ctx, cli, "right") })
+	l := upWithPassword(t, 2)
 	check := func(ctx context.Context) error { return etcd.CheckQuorum(ctx, l.Cluster, l.Nodes[0]) }
 	testenv.Until(t, time.Minute, "a quorum", check)
 
