@@ -131,7 +131,7 @@ func TestImportReplacesOnlyABackupThatIsKnownToBeDamaged(t *testing.T) {
 	if err := importThrough(cutOff{host}); err == nil || !strings.Contains(err.Error(), "connection lost") {
 		t.Errorf("over a broken connection: got %v, want its error", err)
 	}
-	testenv.Must(t, os.Truncate(saved.File, 100))
+	testenv.Must(t, os.Chmod(saved.File, 0o600), os.Truncate(saved.File, 100))
 	testenv.Must(t, importThrough(host))
 	testenv.Must(t, os.Remove(saved.File))
 	testenv.Must(t, importThrough(host))
