@@ -138,8 +138,8 @@ func TestImportReplacesOnlyABackupThatIsKnownToBeDamaged(t *testing.T) {
 }
 
 func TestStoreOnHost(t *testing.T) {
-	t.Parallel()
 	e := up(t, 1)
+	t.Setenv("TMPDIR", t.TempDir()) // The files of other tests must not count as leftovers.
 	puts := 1 << 20
 	e.InventoryHost = func(name string) (lab.Host, error) {
 		if name != "rack1" {
