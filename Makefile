@@ -98,7 +98,7 @@ test-mutants: ## how many of 100 one-line bugs the quick tests catch; SEED=7 dra
 	$(GO) run ./cmd/mutants -seed $(or $(SEED),1) -n $(or $(MUTANTS),100) $(if $(FOR),-for $(FOR)) $(MUTATED)
 
 # Their sources lie outside, where no test looks at them.
-RELEASE ?= $(if $(ALL),350a14c 0dc0aab 82ffc7a a6a4ab95) 89cdfa45
+RELEASE ?= $(if $(ALL),350a14c 0dc0aab 82ffc7a a6a4ab95 89cdfa45) aa81ae3d
 test-release: $(RELEASE:%=test-release-%) ## labs and interrupted operations of the last release, with today's binary; ALL=1: of each
 test-release-%: build
 	@if ! git cat-file -e $*^{commit} 2>/dev/null; then echo "DONE 0 tests: this clone lacks the release $*"; exit; fi; \

@@ -37,7 +37,8 @@ var unpromised = []string{module + "reports.Hunt", module + "reports.SaveResult"
 	module + "reports.PrintConclusion", module + "reports.AppendResult", module + "reports.AnnotateResult"}
 
 // TestAPI compares what programs of users can use now with what they could use of the
-// releases 350a14c, 0dc0aab, 82ffc7a, a6a4ab95 and 89cdfa45. testdata/api has the last one, which includes all earlier ones.
+// releases 350a14c, 0dc0aab, 82ffc7a, a6a4ab95, 89cdfa45 and aa81ae3d.
+// testdata/api has the last one, which includes all earlier ones.
 func TestAPI(t *testing.T) {
 	if info, ok := debug.ReadBuildInfo(); ok && slices.Contains(info.Settings, debug.BuildSetting{Key: "-race", Value: "true"}) {
 		t.Skip("the race detector changes no API, and would need everything compiled again")

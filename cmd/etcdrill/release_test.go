@@ -29,13 +29,14 @@ import (
 	"github.com/etcdrill/etcdrill/scenarios"
 )
 
-// What the releases 350a14c, 0dc0aab, 82ffc7a, a6a4ab95 and 89cdfa45 promised is in testdata/release, and these tests hold it.
+// What the releases 350a14c, 0dc0aab, 82ffc7a, a6a4ab95, 89cdfa45 and aa81ae3d promised is in testdata/release, and these tests hold it.
 
 var record = flag.Bool("record", false, "before a release: write down what it promises, unless an older promise is broken")
 
 // The drills of the releases are still valid. Those of 89cdfa45 are the same as those of a6a4ab95.
 func TestDrillsOfReleases(t *testing.T) {
-	for release, count := range map[string]int{"350a14c": 282, "0dc0aab": 320, "82ffc7a": 335, "a6a4ab95": 337} {
+	counts := map[string]int{"350a14c": 282, "0dc0aab": 320, "82ffc7a": 335, "a6a4ab95": 337, "aa81ae3d": 342}
+	for release, count := range counts {
 		t.Run(release, func(t *testing.T) { checkDrills(t, release, count) })
 	}
 }
