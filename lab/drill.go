@@ -149,7 +149,9 @@ type LoadSpec struct {
 	Warmup  time.Duration `yaml:"warmup" default:"500ms" doc:"how long the load runs before the first step"`
 	MinRate Rate          `yaml:"min-rate" doc:"operations per second required before the first fault; anything less is an error. Without this key, less than half of rate is a warning"`
 	API     bool          `yaml:"api" doc:"write and read ConfigMaps through the balancer or the Kubernetes API servers, with no deletes or transactions"`
-	Through Selector      `yaml:"through" doc:"names of the members that clients and probes use (default: all)"`
+	Through Selector      `yaml:"through" doc:"names of the members that clients and probes use (default: all), or balanced: a stock clientv3 with all endpoints chooses the member"`
+
+	Keepalive time.Duration `yaml:"keepalive" json:",omitempty" doc:"with through: balanced, ping a member after this much silence, and leave it if it doesn't answer within 2s; at least 10s (default: no pings)"`
 
 	// NoMinRate tells a MinRate that was written as 0 from one that was left out.
 	NoMinRate bool `yaml:"-" json:",omitempty"`
@@ -348,7 +350,7 @@ func (l *LoadSpec) Valid() error {
 	if l.Reads+l.Deletes+l.Txns > 1 {
 		return fmt.Errorf("reads, deletes, txns: expected fractions that add up to at most 1; the rest are puts")
 	}
-	return nil
+	return CheckKeepalive(l.Keepalive)
 }
 
 // Met compares a measured value with the expected one.

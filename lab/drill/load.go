@@ -27,12 +27,34 @@ func (p *parse) checkLoad(d *lab.Drill, n ast.Node, nodes []string) {
 	if l.API && d.Cluster.Kube.ControlPlanes == 0 {
 		p.Bad(n, "api: this lab has no %s in `cluster`", partsOfCluster[lab.CapKube])
 	}
-	p.checkSelector(&l.Through, nodes)
-	if _, isRole := lab.Selectors[l.Through.Text]; isRole && l.Through.Text != "all" {
-		p.Bad(n, "through: %s: expected member names, such as m1, because clients stay with their members", l.Through.Text)
-	}
+	p.checkThrough(d, n, nodes)
 	if limit := findRequestLimit(d.Cluster); l.Size >= limit && !d.Cluster.Target().HasOutsiders {
 		p.Bad(n, "size: %s: etcd refuses requests above %s. Use smaller values, or raise max-request-bytes in `flags`", l.Size, limit)
+	}
+}
+
+// checkThrough refuses a `through` that names no members, and keys that have no effect with it.
+func (p *parse) checkThrough(d *lab.Drill, n ast.Node, nodes []string) {
+	l := d.Load
+	if l.IsBalanced() && slices.Contains(nodes, lab.ThroughBalanced) {
+		l.Through.Names = []string{lab.ThroughBalanced}
+		if members, isSite := d.Cluster.Sites[lab.ThroughBalanced]; isSite {
+			l.Through.Names = members
+		}
+	}
+	if l.IsBalanced() {
+		if l.API {
+			p.Bad(n, "through: balanced: not possible with `api`, whose clients talk to the API servers and not to etcd. Remove one of them")
+		}
+		return
+	}
+
+	p.checkSelector(&l.Through, nodes)
+	if _, isRole := lab.Selectors[l.Through.Text]; isRole && l.Through.Text != "all" {
+		p.Bad(n, "through: %s: expected member names, such as m1, or balanced, because clients don't follow a role", l.Through.Text)
+	}
+	if l.Keepalive > 0 {
+		p.Bad(n, "keepalive: only balanced clients take it. Add `through: balanced`, or remove it")
 	}
 }
 
@@ -46,7 +68,7 @@ func completeLoad(d *lab.Drill, written map[string]ast.Node) {
 
 	switch {
 	case written["timeout"] != nil:
-	case l.ClientsMeasureLatency() && slices.ContainsFunc(ListTerms(d), isLatency):
+	case l.ClientsMeasureLatency() && slices.ContainsFunc(ListTerms(d), dependsOnTimeout):
 		l.EtcdTimeoutFor = lab.ProbesAndClients
 	default:
 		l.EtcdTimeoutFor = lab.OnlyProbes
@@ -54,6 +76,11 @@ func completeLoad(d *lab.Drill, written map[string]ast.Node) {
 }
 
 func isLatency(e lab.Expect) bool { return e.Term == "latency" || e.Term == "read-latency" }
+
+// dependsOnTimeout tells whether a term would measure the clients' default timeout instead of etcd.
+func dependsOnTimeout(e lab.Expect) bool {
+	return isLatency(e) || slices.Contains([]string{"failed", "unanswered", "throughput"}, e.Term)
+}
 
 func findRequestLimit(spec lab.Spec) lab.Bytes {
 	const etcdDefault = 1536 << 10

@@ -1,6 +1,7 @@
 package drill_test
 
 import (
+	"slices"
 	"strings"
 	"testing"
 
@@ -12,6 +13,10 @@ const headWithStep = head + "steps: [{ask: Why}]\n"
 func TestLoadThatCannotWorkIsRefusedBeforeTheRun(t *testing.T) {
 	for _, c := range []struct{ text, bad, good, says string }{
 		{text: "load: {through: X}", bad: "leader", good: "all", says: "expected member names"},
+		{text: "load: {through: X, keepalive: 10s}", bad: "m1", good: "balanced", says: "Add `through: balanced`"},
+		{text: "load: {through: balanced, keepalive: X}", bad: "9s", good: "10s", says: "at most every 10s"},
+		{text: "load: {through: balanced, keepalive: X}", bad: "-1s", good: "0s", says: "keepalive"},
+		{text: "load: {through: X, api: true}\ncluster: {kubernetes: {control-planes: 1}}", bad: "balanced", good: "m1", says: "not possible with `api`"},
 		{text: "load: {size: X}", bad: "2MiB", good: "1MiB", says: "max-request-bytes"},
 		{text: "load: {size: 2MiB}\ncluster: {flags: {max-request-bytes: X}}", bad: "2000000", good: "3000000", says: "etcd refuses"},
 		{text: "load: {probe: X}\nexpect: [outage < 1s]", bad: "0s", good: "1s", says: "Remove `probe: 0`"},
@@ -33,6 +38,9 @@ func TestLoadRemembersWhatWasWritten(t *testing.T) {
 	for text, want := range map[string]lab.LoadSpec{
 		"load: {}":                                      {EtcdTimeoutFor: lab.OnlyProbes},
 		"load: {timeout: 1s, min-rate: 0/s}":            {NoMinRate: true},
+		"load: {size: 8KiB}\nexpect: [failed < 1%]":     {EtcdTimeoutFor: lab.ProbesAndClients},
+		"load: {size: 8KiB}\nexpect: [outage < 1s]":     {EtcdTimeoutFor: lab.OnlyProbes},
+		"load: {}\nexpect: [failed < 1%]":               {EtcdTimeoutFor: lab.OnlyProbes},
 		"load: {probe: 0s}\nexpect: [latency.max < 1s]": {EtcdTimeoutFor: lab.ProbesAndClients},
 	} {
 		d, err := parse(t, headWithStep+text, nil)
@@ -42,5 +50,15 @@ func TestLoadRemembersWhatWasWritten(t *testing.T) {
 		if d.Load.EtcdTimeoutFor != want.EtcdTimeoutFor || d.Load.NoMinRate != want.NoMinRate {
 			t.Errorf("%s: %+v", text, d.Load)
 		}
+	}
+}
+
+func TestSiteNamedBalancedStillMeansItsMembers(t *testing.T) {
+	d, err := parse(t, headWithStep+"cluster: {sites: {balanced: [m1, m2], west: [m3]}}\nload: {through: balanced}", nil)
+	if err != nil {
+		t.Fatal(err)
+	}
+	if d.Load.IsBalanced() || !slices.Equal(d.Load.Through.Names, []string{"m1", "m2"}) {
+		t.Errorf("through %s, want the site's members", d.Load.Through)
 	}
 }
