@@ -129,6 +129,10 @@ type Event struct {
 
 	Acceptance *Acceptance `json:"acceptance,omitempty"`
 	Raft       *RaftEvent  `json:"raft,omitempty"`
+
+	// Lines counts the lines of each file of the record, so that a reader can prove that it has all of them.
+	// Only EventEnd has it. The keys are paths below the run's directory.
+	Lines map[string]int `json:"lines,omitempty"`
 }
 
 // Return says that the store went back to what it was at Revision, and

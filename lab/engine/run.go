@@ -14,6 +14,7 @@ import (
 	"github.com/etcdrill/etcdrill/lab"
 	"github.com/etcdrill/etcdrill/lab/drill"
 	"github.com/etcdrill/etcdrill/lab/etcd"
+	"github.com/etcdrill/etcdrill/lab/judge"
 	"github.com/etcdrill/etcdrill/lab/metrics"
 )
 
@@ -102,7 +103,12 @@ func Run(ctx context.Context, d *lab.Drill, drv lab.Driver, o Options) (*lab.Rep
 	r := &run{drill: d, driver: drv, parts: parts, opts: o, dir: dir, journal: journal, history: history}
 	journal.Add(lab.Event{Kind: lab.EventRun, Run: &lab.RunInfo{ID: o.ID, Drill: d, Driver: drv.Name(), Seed: o.Seed, Command: o.Command, Repeat: o.Repeat, Environment: o.Environment}})
 	verdict, err := r.perform(ctx)
-	end := lab.Event{Kind: lab.EventEnd, Verdict: verdict}
+	broken := errors.Join(history.Close(), r.metricsError)
+	if broken != nil { // The journal says so, or else what is left of the record could pass later.
+		r.halted = true
+		verdict, err = lab.Error, errors.Join(fmt.Errorf("the run's record is incomplete: %w", broken), err)
+	}
+	end := lab.Event{Kind: lab.EventEnd, Verdict: verdict, Lines: judge.CountLines(dir)}
 	if err != nil {
 		end.Error = err.Error()
 	}
@@ -113,7 +119,7 @@ func Run(ctx context.Context, d *lab.Drill, drv lab.Driver, o Options) (*lab.Rep
 		end.Text = lab.EndHalted
 	}
 	journal.Add(end)
-	broken := errors.Join(history.Close(), journal.Close(), r.metricsError)
+	broken = errors.Join(broken, journal.Close())
 	link := filepath.Join(o.Out, "latest")
 	os.Remove(link)
 	os.Symlink(o.ID, link) // a convenience; some filesystems have none
@@ -138,7 +144,7 @@ type run struct {
 	dir     string
 	journal *lab.Journal
 	history *lab.History
-	halted  bool // by the lab, see Cluster.Halts
+	halted  bool // by the lab, see Cluster.Halts, or by a record that could not be written
 
 	labBegun     time.Time
 	metricsError error

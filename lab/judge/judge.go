@@ -20,14 +20,17 @@ import (
 const budgetSteps = 1_000_000
 
 // Judge computes the report of a saved run. The error says that its journal or its history
-// cannot be read; whatever they contain gives a report. A missing history is an empty one: a run
-// that failed early has none.
+// cannot be read, or it is an *IncompleteError; whatever else they contain gives a report.
+// A run that failed early needs no history.
 func (r *Run) Judge(ctx context.Context) (*lab.Report, error) {
 	if r.EventsError != nil {
 		return nil, fmt.Errorf("journal: %w", r.EventsError)
 	}
 	if r.HistoryError != nil && !errors.Is(r.HistoryError, fs.ErrNotExist) {
 		return nil, fmt.Errorf("history: %w", r.HistoryError)
+	}
+	if err := r.checkWhole(); err != nil {
+		return nil, err
 	}
 	return newEvaluation(ctx, r).report(), nil
 }

@@ -20,17 +20,22 @@ type Run struct {
 	Metrics      metrics.Record
 	MetricsError error
 
-	dir     string
-	history *history
+	dir          string
+	history      *history
+	historyLines int
 }
 
 // ReadRun reads a directory. What cannot be read is empty.
 func ReadRun(dir string) *Run {
 	r := &Run{dir: dir}
 	r.Metrics, r.MetricsError = lab.ReadLines[metrics.Sample](filepath.Join(dir, metrics.File))
-	r.Events, r.EventsError = lab.ReadEvents(filepath.Join(dir, "events.ndjson"))
+	r.Events, r.EventsError = lab.ReadEvents(filepath.Join(dir, fileEvents))
 	r.history, r.HistoryError = readHistory(func(f func(*lab.Op) error) error {
-		return lab.ScanHistory(filepath.Join(dir, "history.jsonl"), f)
+		r.historyLines = 0 // It may be read twice.
+		return lab.ScanHistory(filepath.Join(dir, fileHistory), func(o *lab.Op) error {
+			r.historyLines++
+			return f(o)
+		})
 	})
 	if r.HistoryError != nil {
 		r.history = &history{texts: newTexts()}

@@ -14,12 +14,19 @@ import (
 )
 
 const (
-	fileEvents = "events.ndjson"
-	fileReport = "report.json"
+	fileEvents  = "events.ndjson"
+	fileHistory = "history.jsonl"
+	fileReport  = "report.json"
 )
 
 // HasRecord tells whether dir has the record of one run.
 func HasRecord(dir string) bool { return exists(filepath.Join(dir, fileEvents)) }
+
+// IsRun tells whether dir is that of one run, even if it has lost its journal.
+func IsRun(dir string) bool {
+	history := lab.FindHistory(filepath.Join(dir, fileHistory))
+	return HasRecord(dir) || exists(history) && exists(filepath.Join(dir, fileReport))
+}
 
 func exists(file string) bool {
 	_, err := os.Stat(file)

@@ -124,6 +124,26 @@ func TestIncompleteShardsDoNotPass(t *testing.T) {
 	}
 }
 
+func TestUnfinishedSuiteDoesNotPassUntilItIsRunAgain(t *testing.T) {
+	suite := func(id, selection string, runs int) []*Run {
+		return newRuns(runs, 1, KeySelection, selection, KeyBatch, id, KeyBatchSize, "3")
+	}
+	for _, c := range []struct {
+		name   string
+		others []*Run
+		want   lab.Verdict
+	}{
+		{name: "alone", want: lab.Error},
+		{name: "run again", others: suite("second", "a", 3), want: lab.Pass},
+		{name: "killed again", others: suite("second", "a", 2), want: lab.Error},
+		{name: "beside other drills", others: suite("second", "b", 3), want: lab.Error},
+	} {
+		if r := New(Input{Runs: append(suite("first", "a", 2), c.others...)}); r.Verdict != c.want {
+			t.Errorf("%s: %s, %q", c.name, r.Verdict, r.Missing)
+		}
+	}
+}
+
 func TestParseShardOnlyAcceptsShardsThatExist(t *testing.T) {
 	random := rand.New(rand.NewPCG(1, 2))
 	for range 1000 {

@@ -21,7 +21,7 @@ const (
 	KeyBatch         = "batch"          // It is the same for all runs of one command.
 	KeyBatchSize     = "batch-runs"     // It counts the runs that this command was to make.
 	KeyShard         = "shard"          // It is a Shard.
-	KeySelection     = "selection"      // It is a digest of all that the shards share among them.
+	KeySelection     = "selection"      // It is a digest of the drills and flags, which shards and retries share.
 	KeyVariant       = "variant"        // It has the values of --vary, such as "members=5 election=1s".
 	KeyVariantNumber = "variant-number" // It counts from 1, in the order of the command line.
 	KeyFile          = "drill-file"     // It is the user's own file; on GitHub, relative to the repository.

@@ -3,6 +3,8 @@ package results
 import (
 	"fmt"
 	"maps"
+	"os"
+	"path/filepath"
 	"slices"
 	"strconv"
 	"strings"
@@ -70,16 +72,15 @@ type shardSet struct {
 	batches map[int]*batch
 }
 
-// checkComplete says which shards and runs are missing. Without shards that is only a note, since people pick runs and delete old ones.
+// checkComplete says which shards and runs are missing.
 func (r *Result) checkComplete(runs []*Run) {
 	sets := map[string]*shardSet{}
-	for _, b := range listBatches(runs) {
+	batches := listBatches(runs)
+	for _, b := range batches {
 		env := b.first.report.Environment
 		shard, err := ParseShard(env[KeyShard])
 		if err != nil {
-			if b.found < b.planned {
-				r.note("The command that made %s had %d runs to make, and this summary has %d of them.", b.first.ID, b.planned, b.found)
-			}
+			r.checkBatch(b, batches)
 			continue
 		}
 
@@ -100,6 +101,43 @@ func (r *Result) checkComplete(runs []*Run) {
 			r.Missing = append(r.Missing, sentence)
 		}
 	}
+}
+
+// checkBatch keeps an unfinished suite from passing, because the runs that it lacks might have failed.
+// It only makes a note if people have picked some of the runs, or if the same command has made all of them another time.
+func (r *Result) checkBatch(b *batch, all []*batch) {
+	if b.found >= b.planned {
+		return
+	}
+	sentence := fmt.Sprintf("The command that made %s had %d runs to make, and this summary has %d of them.", b.first.ID, b.planned, b.found)
+	if slices.ContainsFunc(all, b.isRetriedBy) || b.countSaved() >= b.planned {
+		r.note("%s", sentence)
+		return
+	}
+	r.Missing = append(r.Missing, sentence+" The others never ran, or were removed. Run it again, or remove the rest of its runs too.")
+}
+
+func (b *batch) isRetriedBy(other *batch) bool {
+	selection := b.first.report.Environment[KeySelection]
+	return selection != "" && other.first.report.Environment[KeySelection] == selection && other.found >= b.planned
+}
+
+// countSaved counts the runs of the batch in the directory that has its first one.
+func (b *batch) countSaved() int {
+	if b.first.Dir == "" {
+		return 0
+	}
+	parent := filepath.Join(b.first.Dir, "..")
+	entries, _ := os.ReadDir(parent) // What can't be read is not counted.
+	ids := map[string]bool{}
+	for _, e := range entries {
+		var saved lab.Report
+		err := lab.ReadJSON(filepath.Join(parent, e.Name(), fileReport), &saved)
+		if err == nil && saved.Environment[KeyBatch] == b.first.report.Environment[KeyBatch] {
+			ids[saved.ID] = true
+		}
+	}
+	return len(ids)
 }
 
 func (s *shardSet) listMissing() []string {

@@ -3,6 +3,8 @@ package drills
 import (
 	"cmp"
 	"context"
+	"errors"
+	"fmt"
 	"os"
 	"path/filepath"
 	"slices"
@@ -12,6 +14,7 @@ import (
 
 	"github.com/etcdrill/etcdrill/lab"
 	"github.com/etcdrill/etcdrill/lab/exit"
+	"github.com/etcdrill/etcdrill/lab/judge"
 	"github.com/etcdrill/etcdrill/reports"
 	"github.com/etcdrill/etcdrill/reports/results"
 )
@@ -31,7 +34,8 @@ func (a commands) report() *cobra.Command {
 		Long: `report regenerates the reports of one saved run, by default the latest.
 
 Given directories with several runs, it writes their summary, as run does. That
-merges shards. The exit codes are those of run, and 3 if a shard is missing.
+merges shards. The exit codes are those of run, and 3 if a shard, a run or a
+part of a record is missing.
 A difference from the baseline doesn't change the exit code.`,
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if cmd.Flags().Changed("baseline") && r.baseline == "" {
@@ -41,7 +45,7 @@ A difference from the baseline doesn't change the exit code.`,
 			if len(args) == 0 && !wantsSummary {
 				args = []string{filepath.Join(RunsDir(), "latest")}
 			}
-			if len(args) == 1 && results.HasRecord(args[0]) && !wantsSummary {
+			if len(args) == 1 && results.IsRun(args[0]) && !wantsSummary {
 				return r.reportOne(cmd.Context(), args[0])
 			}
 			return r.reportMany(cmd.Context(), args)
@@ -59,11 +63,23 @@ func (r *reportCommand) rejudge(ctx context.Context, dir string) (*lab.Report, e
 	if err := cmp.Or(err, ctx.Err()); err != nil {
 		return nil, err
 	}
+	if logs := run.ListShortenedLogs(); len(logs) > 0 {
+		fmt.Fprintf(r.Err, "warning: missing or shortened in %s: %s. The verdict doesn't depend on logs, but its explanation does.\n",
+			reports.PlainLine(dir), reports.PlainLine(lab.JoinFirst(logs, 5)))
+		if slices.Contains(reports.Files(dir), reports.FileJSON) {
+			fmt.Fprintln(r.Err, "The saved reports were left as they are.")
+			return report, nil
+		}
+	}
 	return report, reports.Draw(dir, run, report)
 }
 
 func (r *reportCommand) reportOne(ctx context.Context, dir string) error {
 	report, err := r.rejudge(ctx, dir)
+	if errors.As(err, new(*judge.IncompleteError)) {
+		return (&exit.Error{Code: exit.Trouble, Text: err.Error(), Err: err}).
+			Advise("copy the run's directory again. It gets no verdict until then, and its saved reports were left as they are")
+	}
 	if err != nil {
 		return err
 	}

@@ -24,6 +24,9 @@ func (r *runCommand) listJobs(chosen []*chosenDrill) ([]Job, error) {
 			return nil, exit.Usagef("--shard %s", err)
 		}
 		labels[results.KeyShard] = shard.String()
+	}
+	isOneRun := len(chosen) == 1 && len(chosen[0].variants) == 1 && r.times == 1
+	if r.shard != "" || !isOneRun {
 		labels[results.KeySelection] = r.digestSelection(chosen)
 	}
 
