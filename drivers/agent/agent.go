@@ -61,12 +61,13 @@ type Agent struct {
 	traces *strace.Traces
 	failed chan error
 
-	limiters map[string]*cpuLimiter // by host
+	limiters       map[string]*cpuLimiter    // by host
+	memoryLimiters map[string]*memoryLimiter // by host
 }
 
 // New makes an agent, whose DNS servers answer. Run does the rest.
 func New(c Config) (*Agent, error) {
-	a := &Agent{hosts: c.Hosts, failed: make(chan error), limiters: map[string]*cpuLimiter{}}
+	a := &Agent{hosts: c.Hosts, failed: make(chan error), limiters: map[string]*cpuLimiter{}, memoryLimiters: map[string]*memoryLimiter{}}
 	var err error
 	if a.dns, err = dns.New(c.Zone); err != nil {
 		return nil, err
@@ -81,7 +82,8 @@ func New(c Config) (*Agent, error) {
 			}
 		}
 		if etcd := h.Programs[lab.ProgramEtcd]; etcd != nil {
-			limiter := &cpuLimiter{Program: etcd}
+			a.memoryLimiters[h.Name] = &memoryLimiter{Program: etcd}
+			limiter := &cpuLimiter{Program: a.memoryLimiters[h.Name]}
 			a.limiters[h.Name] = limiter
 			h.Programs[lab.ProgramEtcd] = limiter
 			targets[h.Name] = strace.Target{State: limiter.State, Data: h.Data, Env: h.Env}
@@ -101,7 +103,7 @@ func New(c Config) (*Agent, error) {
 // parts run beside its own. One that returns nil is over, and the others continue.
 func (a *Agent) Run(more ...func() error) error {
 	defer a.traces.Close()
-	defer a.liftCPULimits()
+	defer a.liftLimits()
 	stop := make(chan os.Signal, 1)
 	signal.Notify(stop, syscall.SIGTERM, syscall.SIGINT)
 	parts := more
@@ -128,10 +130,10 @@ func (a *Agent) Run(more ...func() error) error {
 	}
 }
 
-// Heal ends what faults have done to CPU time, to links, to names and to system calls. What
+// Heal ends what faults have done to CPU time and memory, to links, to names and to system calls. What
 // can't be healed doesn't keep it from the rest.
 func (a *Agent) Heal(ctx context.Context) error {
-	a.liftCPULimits()
+	a.liftLimits()
 	a.traces.Close()
 	rules, err := a.links.Rules(ctx)
 	for _, r := range rules {
@@ -144,8 +146,11 @@ func (a *Agent) Heal(ctx context.Context) error {
 	return err
 }
 
-func (a *Agent) liftCPULimits() {
+func (a *Agent) liftLimits() {
 	for _, limiter := range a.limiters {
+		limiter.current().lift()
+	}
+	for _, limiter := range a.memoryLimiters {
 		limiter.current().lift()
 	}
 }

@@ -9,6 +9,7 @@ import (
 
 	"github.com/etcdrill/etcdrill/drivers/internal/proxy"
 	"github.com/etcdrill/etcdrill/drivers/internal/rpc"
+	"github.com/etcdrill/etcdrill/drivers/internal/strace"
 	"github.com/etcdrill/etcdrill/lab"
 )
 
@@ -77,6 +78,17 @@ func (s Service) CountPeriods(ctx context.Context, owner string) (all, throttled
 	var count periodCount
 	err = s.Agent.Do(ctx, rpc.MethodPeriods, rpc.Params{Host: s.Host, Owner: owner}, &count)
 	return count.All, count.Throttled, err
+}
+
+// LimitMemory has the etcd of the host killed whenever it uses more than a number of bytes. 0 lifts the owner's limit.
+func (s Service) LimitMemory(ctx context.Context, owner string, bytes int64) error {
+	return s.Agent.Do(ctx, rpc.MethodLimitMemory, rpc.Params{Host: s.Host, Owner: owner, Bytes: bytes}, nil)
+}
+
+// ReadMemoryLimit tells what the owner's limit has seen and done, also after it was lifted.
+func (s Service) ReadMemoryLimit(ctx context.Context, owner string) (usage memoryUsage, err error) {
+	err = s.Agent.Do(ctx, rpc.MethodMemory, rpc.Params{Host: s.Host, Owner: owner}, &usage)
+	return usage, err
 }
 
 // Links are lab.Links. Both ends of a link keep a rule: the one that opened a
@@ -176,6 +188,13 @@ func (t Tracer) Hits(ctx context.Context, owner string) (sum int, err error) {
 		sum += n
 	}
 	return sum, err
+}
+
+// ReadDelays tells how many calls on a host the owner's injection has delayed in full, and how long it has held the present one.
+func (t Tracer) ReadDelays(ctx context.Context, owner, host string) (finished int, held time.Duration, err error) {
+	var delays strace.Delays
+	err = t.ask(ctx, host, rpc.MethodDelays, rpc.Params{Owner: owner}, &delays)
+	return delays.Finished, delays.Held, err
 }
 
 // DNS is a lab.DNS: each host's server serves what all serve.

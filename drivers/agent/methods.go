@@ -18,8 +18,10 @@ func (a *Agent) Methods() rpc.Methods {
 		rpc.MethodSignal: a.on(func(ctx context.Context, p Program, q rpc.Params) (any, error) { return nil, p.Signal(ctx, q.Signal) }),
 		rpc.MethodState:  a.on(func(ctx context.Context, p Program, _ rpc.Params) (any, error) { return p.State(ctx) }),
 
-		rpc.MethodLimitCPU: a.limitCPU,
-		rpc.MethodPeriods:  a.countPeriods,
+		rpc.MethodLimitCPU:    a.limitCPU,
+		rpc.MethodPeriods:     a.countPeriods,
+		rpc.MethodLimitMemory: a.limitMemory,
+		rpc.MethodMemory:      a.readMemoryLimit,
 
 		rpc.MethodSet: func(ctx context.Context, q rpc.Params) (any, error) {
 			return nil, a.links.Set(ctx, q.Owner, q.From, q.To, q.Rule)
@@ -33,6 +35,7 @@ func (a *Agent) Methods() rpc.Methods {
 		},
 		rpc.MethodUninject: func(ctx context.Context, q rpc.Params) (any, error) { return nil, a.traces.Clear(ctx, q.Owner) },
 		rpc.MethodHits:     func(ctx context.Context, q rpc.Params) (any, error) { return a.traces.Hits(ctx, q.Owner) },
+		rpc.MethodDelays:   func(_ context.Context, q rpc.Params) (any, error) { return a.traces.ReadDelays(q.Owner, q.Host), nil },
 
 		rpc.MethodZoneSet:   func(_ context.Context, q rpc.Params) (any, error) { return nil, a.dns.Set(q.Owner, q.Zone) },
 		rpc.MethodZoneClear: func(_ context.Context, q rpc.Params) (any, error) { return nil, a.dns.Clear(q.Owner) },
@@ -62,6 +65,21 @@ func (a *Agent) countPeriods(_ context.Context, q rpc.Params) (any, error) {
 		return limiter.count(q.Owner), nil
 	}
 	return periodCount{}, nil
+}
+
+func (a *Agent) limitMemory(ctx context.Context, q rpc.Params) (any, error) {
+	limiter := a.memoryLimiters[q.Host]
+	if limiter == nil {
+		return nil, fmt.Errorf("no etcd on a host %q in this lab", q.Host)
+	}
+	return nil, limiter.set(ctx, q.Owner, q.Bytes)
+}
+
+func (a *Agent) readMemoryLimit(_ context.Context, q rpc.Params) (any, error) {
+	if limiter := a.memoryLimiters[q.Host]; limiter != nil {
+		return limiter.read(q.Owner), nil
+	}
+	return memoryUsage{}, nil
 }
 
 // on finds the program that is asked about.

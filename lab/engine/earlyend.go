@@ -38,6 +38,11 @@ func (s *Session) recordEarlyEnds(ctx context.Context, stepStart time.Time) {
 // untrackFaults takes a last look at faults that are about to be healed.
 func (s *Session) untrackFaults(ctx context.Context, isChosen func(*activeFault) bool) {
 	s.lookAtFaults(ctx, isChosen)
+	s.forgetFaults(isChosen)
+}
+
+// forgetFaults also discards the results of looks that are under way.
+func (s *Session) forgetFaults(isChosen func(*activeFault) bool) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.active = slices.DeleteFunc(s.active, isChosen)

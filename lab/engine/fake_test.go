@@ -147,14 +147,18 @@ func (a *act) Do(ctx context.Context, e *lab.Env) error {
 
 type fault struct {
 	w      *world
-	Member lab.Selector `default:"leader" doc:"members"`
-	Fail   string       `doc:"inject, dull (does nothing), or sticky (cannot be healed)"`
+	Member lab.Selector  `default:"leader" doc:"members"`
+	Fail   string        `doc:"inject, dull (does nothing), or sticky (cannot be healed)"`
+	Proof  time.Duration `doc:"how long it takes to prove the effect"`
+	Late   bool          `doc:"it is in force only once it is proved"`
 }
 
 // renamed is a fault of names.
 type renamed struct{ fault }
 
 func (*renamed) Needs() []lab.Capability { return []lab.Capability{lab.CapDNS} }
+
+func (f *fault) StartsLate() bool { return f.Late }
 
 func (*fault) Doc() string             { return "breaks" }
 func (*fault) Needs() []lab.Capability { return []lab.Capability{lab.CapSignal} }
@@ -175,7 +179,12 @@ func (f *fault) Inject(_ context.Context, e *lab.Env) error {
 	}
 	return nil
 }
-func (f *fault) Verify(context.Context, *lab.Env) (lab.Effect, error) {
+func (f *fault) Verify(ctx context.Context, _ *lab.Env) (lab.Effect, error) {
+	if f.Proof > 0 && f.w.is(f.Member.Names[0]) {
+		if err := lab.Sleep(ctx, f.Proof); err != nil {
+			return lab.Effect{}, err
+		}
+	}
 	if f.w.is(f.Member.Names[0]) {
 		return lab.Effect{State: lab.Active, Evidence: "broken"}, nil
 	}

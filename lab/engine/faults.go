@@ -88,13 +88,10 @@ func (s *Session) inject(ctx context.Context, p preparedFault) error {
 	j.Add(lab.Event{Kind: lab.EventFault, Name: step.Name, Selector: p.findTargets(), Process: drill.FindValue(p.fault, "process")})
 	start := time.Now()
 	err := within(ctx, max(s.long(deadlineDo), step.Within), func(ctx context.Context) error { return p.fault.Inject(ctx, p.env) })
+	var times faultTimes
 	if err == nil {
-		limit := s.long(deadlineActive)
-		if step.Within > 0 {
-			limit = step.Within
-		}
 		var effect lab.Effect
-		effect, err = s.waitForState(ctx, p.fault, p.env, lab.Active, limit)
+		effect, times, err = s.proveFault(ctx, p)
 		if err == nil {
 			j.Add(lab.Event{Kind: lab.EventActive, Name: step.Name, Text: effect.Evidence, Seconds: time.Since(start).Seconds()})
 		}
@@ -109,13 +106,10 @@ func (s *Session) inject(ctx context.Context, p preparedFault) error {
 		return errors.Join(err, s.healFault(clean, p.cleanup, 0, j))
 	}
 	s.trackFault(p)
-	metrics.FindRecorder(s.Held).Begin(ctx, metrics.NameActivePart(step.As))
 	if step.For > 0 {
-		wait := lab.Sleep(ctx, step.For)
-		clean, cancel := context.WithTimeout(context.WithoutCancel(ctx), s.healLimit())
-		defer cancel()
-		return errors.Join(wait, s.healFault(clean, p.cleanup, 0, j))
+		return s.healOnTime(ctx, p, times)
 	}
+	metrics.FindRecorder(s.Held).Begin(ctx, metrics.NameActivePart(step.As))
 	return nil
 }
 
@@ -186,8 +180,13 @@ func (s *Session) healFault(ctx context.Context, c Cleanup, limit time.Duration,
 		return s.Cleanups.MarkDone(c.Owner)
 	}
 	s.untrackFaults(ctx, func(f *activeFault) bool { return f.env.Owner == c.Owner })
-	limit = cmp.Or(limit, s.healLimit())
 	metrics.FindRecorder(s.Held).End(ctx, metrics.NameActivePart(c.Name))
+	return s.undoFault(ctx, c, limit, j)
+}
+
+// undoFault is healFault for a fault that is no longer tracked or measured.
+func (s *Session) undoFault(ctx context.Context, c Cleanup, limit time.Duration, j *lab.Journal) error {
+	limit = cmp.Or(limit, s.healLimit())
 	j = j.ForFault(c.Name)
 	j.Add(lab.Event{Kind: lab.EventHeal, Name: c.Fault})
 	start := time.Now()

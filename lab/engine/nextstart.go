@@ -37,6 +37,9 @@ func (s *Session) checkNextStarts(ctx context.Context, args any) error {
 	case *fault.PowerOff:
 		return nextstart.CheckPowerCut(ctx, e, members)
 	case lab.Fault:
+		if throttle, ok := step.(*fault.Throttle); ok && throttle.Memory > 0 { // The limit may kill them.
+			return nextstart.Check(ctx, e, members)
+		}
 		if e.Spec.Kube.HasPods() { // a kubelet restarts a member that doesn't answer
 			return nextstart.CheckRest(ctx, e, members, members)
 		}

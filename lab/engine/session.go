@@ -53,7 +53,7 @@ type Session struct {
 const (
 	deadlineDo      = 30 * time.Second // an action
 	deadlineResolve = 10 * time.Second // until a node matches the selector
-	deadlineActive  = 10 * time.Second // until a fault has its effect
+	deadlineActive  = 10 * time.Second // until a fault has its effect; a fault.SlowProver gets more
 	deadlineHeal    = 30 * time.Second // to heal a fault, and again until its effect has ended
 	deadlineCheck   = 15 * time.Second // one call of a check
 )

@@ -153,7 +153,7 @@ func (f *appRule) Verify(ctx context.Context, e *lab.Env) (lab.Effect, error) {
 				ps = append(ps, p)
 			}
 		}
-		limit := patience
+		limit := fitPatience(ctx)
 		if len(mine) == 0 {
 			limit = time.Second + longestDelay(others)
 		} else if f.rule.Delay > 0 {

@@ -2,6 +2,7 @@ package fault
 
 import (
 	"context"
+	"time"
 
 	"github.com/etcdrill/etcdrill/lab"
 	"github.com/etcdrill/etcdrill/lab/etcd"
@@ -52,6 +53,19 @@ func (f *Crash) Inject(ctx context.Context, e *lab.Env) error {
 		}
 	}
 	return nil
+}
+
+// StartsLate is true if the restart is part of the fault.
+func (f *Crash) StartsLate() bool { return f.Revived }
+
+// ProofTime allows for a supervisor that waits before the restart.
+func (f *Crash) ProofTime(e *lab.Env) time.Duration { return restartDelay(e, f.Revived) }
+
+func restartDelay(e *lab.Env, isRevived bool) time.Duration {
+	if isRevived {
+		return e.StartDelay
+	}
+	return 0
 }
 
 // Verify checks the processes and their ports. If the supervisor restarts members, the

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+	"sync"
 	"time"
 
 	"github.com/etcdrill/etcdrill/lab"
@@ -210,12 +211,23 @@ func (f *Cut) Verify(ctx context.Context, e *lab.Env) (lab.Effect, error) {
 		return verifyUncut(ctx, e, ps, l)
 	}
 	left := findUncut(e, ps, l)
-	for i, got := range probeAll(ctx, e, slices.Concat(ps, left), patience+longestDelay(l.others)) {
-		switch {
-		case i < len(ps) && got.err == nil:
+	var uncut []probe
+	var probing sync.WaitGroup
+	probing.Go(func() { uncut = probeAll(ctx, e, left, patience+longestDelay(l.others)) })
+	wait := patience + longestDelay(l.others)
+	if !hasTime(ctx, wait) {
+		wait = fitPatience(ctx)
+	}
+	cut := probeAll(ctx, e, ps, wait)
+	probing.Wait()
+	for i, got := range cut {
+		if got.err == nil {
 			return report(lab.Unclear, "a message still goes %s and back in %s", ps[i], got.rtt)
-		case i >= len(ps) && got.err != nil:
-			return report(lab.Unclear, "%s is not part of the cut and does not pass: %s", left[i-len(ps)], got.err)
+		}
+	}
+	for i, got := range uncut {
+		if got.err != nil {
+			return report(lab.Unclear, "%s is not part of the cut and does not pass: %s", left[i], got.err)
 		}
 	}
 	// A message may fail for another reason, so the counter of the rule decides.

@@ -102,6 +102,29 @@ func countHits(ctx context.Context, e *lab.Env) (int, error) {
 	return n, nil
 }
 
+// delayReader is a lab.Tracer that also knows about a call that has not returned yet.
+type delayReader interface {
+	// ReadDelays tells how many calls on a host the owner's injection has delayed in full, and how long it has held the present one.
+	ReadDelays(ctx context.Context, owner, host string) (finished int, held time.Duration, err error)
+}
+
+func readDelays(ctx context.Context, e *lab.Env, m *lab.Node) (finished int, held time.Duration, err error) {
+	reader, ok := e.Tracer.(delayReader)
+	if !ok {
+		return 0, 0, errors.ErrUnsupported
+	}
+	return reader.ReadDelays(ctx, e.Owner, m.Host.Name())
+}
+
+// causeCall makes the members write to the file. The request may well fail, because the fault holds it up.
+func (d disk) causeCall(ctx context.Context, e *lab.Env, limit time.Duration) {
+	if d.file == "db" {
+		_ = grantAndRevoke(ctx, e, limit)
+		return
+	}
+	_ = sendEmptyTxn(ctx, e)
+}
+
 // gauge is a histogram at one moment.
 type gauge struct {
 	sum   float64 // seconds

@@ -210,13 +210,13 @@ func (f *DNS) Verify(ctx context.Context, e *lab.Env) (lab.Effect, error) {
 	if err != nil {
 		return lab.Effect{}, err
 	}
-	var seen []lab.Effect
-	for _, n := range e.Nodes {
-		p, err := f.verifyAnswers(ctx, e, d, n.Name)
-		if err != nil {
-			return p, err
-		}
-		seen = append(seen, p)
+	seen := make([]lab.Effect, len(e.Nodes))
+	err = lab.Each(e.Nodes, func(i int, n *lab.Node) (err error) {
+		seen[i], err = f.verifyAnswers(ctx, e, d, n.Name)
+		return err
+	})
+	if err != nil {
+		return lab.Effect{}, err
 	}
 	if same := slices.Compact(slices.Clone(seen)); len(same) == 1 {
 		same[0].Evidence = "on every host: " + same[0].Evidence
@@ -320,7 +320,7 @@ func listValues(zone []lab.Record, as lab.Record) []string {
 // verifySilence verifies that a host's server doesn't answer. The server counts
 // queries, which proves that the query arrived.
 func (f *DNS) verifySilence(ctx context.Context, d lab.DNS, host string, before lab.Zone) (string, bool, error) {
-	asking, cancel := context.WithTimeout(ctx, patience)
+	asking, cancel := context.WithTimeout(ctx, fitPatience(ctx))
 	defer cancel()
 	known := before.Made[0]
 	got, err := d.Lookup(asking, host, known.Type, known.Name)

@@ -190,8 +190,8 @@ func (f *Slow) FindEnd(ctx context.Context, e *lab.Env) (string, error) {
 }
 
 func (f *Throttle) FindEnd(ctx context.Context, e *lab.Env) (string, error) {
-	if f.CPU > 0 {
-		return f.findLostCPULimit(ctx, e)
+	if f.hasLimits() {
+		return f.findLostLimits(ctx, e)
 	}
 	return findLostRules(ctx, e, f)
 }

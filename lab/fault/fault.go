@@ -23,6 +23,9 @@ import (
 // that a process hangs.
 const patience = 250 * time.Millisecond
 
+// longestLook is the time that Env.Look may take if members don't answer.
+const longestLook = 2 * time.Second
+
 // listEtcds are the etcd processes of nodes.
 func listEtcds(nodes []*lab.Node) []*lab.Process {
 	var out []*lab.Process
@@ -309,7 +312,7 @@ func verifyDown(ctx context.Context, e *lab.Env, ps ...*lab.Process) (lab.Effect
 			return report(lab.Healed, "%s is running as %s and responding", p, nameProcess(st))
 		case slices.ContainsFunc(p.URLs, open):
 			return report(lab.Unclear, "%s is not running, but its port is still open", p)
-		case p.Name == lab.ProgramEtcd && wasReplaced(ctx, e, p.Node):
+		case p.Name == lab.ProgramEtcd && hasTime(ctx, longestLook) && wasReplaced(ctx, e, p.Node):
 			return report(lab.Healed, "%s is no longer a member", p)
 		}
 		return report(lab.Active, "%s does not run (%s), %s", p, st.Exit, ports)

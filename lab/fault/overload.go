@@ -46,6 +46,14 @@ func (*Overload) Doc() string { return "Overload the cluster with many clients" 
 // Needs lists the abilities it must have: none.
 func (*Overload) Needs() []lab.Capability { return nil }
 
+// ProofTime allows for the first list, which shares the members with all others.
+func (f *Overload) ProofTime(*lab.Env) time.Duration {
+	if f.Kind == "ranges" {
+		return rangeTimeout
+	}
+	return 0
+}
+
 func (f *Overload) prefix(e *lab.Env) string { return ownPrefix + "overload/" + e.Owner + "/" }
 
 // crowd is the clients at work.
@@ -136,7 +144,7 @@ func (f *Overload) Inject(ctx context.Context, e *lab.Env) error {
 			}
 		})
 	}
-	if f.Kind == "ranges" { // All lists share the members, so the first answer may take longer than Verify waits.
+	if f.Kind == "ranges" && e.For == 0 { // The first answer may take longer than the step's `within`.
 		_ = lab.Until(ctx, "the first list", func(context.Context) error { return c.checkAnswered() })
 	}
 	e.Note("", "%d clients on %d connections: %s", f.Clients, len(c.conns), f.Kind)

@@ -70,10 +70,11 @@ func (f *Pause) Verify(ctx context.Context, e *lab.Env) (lab.Effect, error) {
 		if err := checkListening(ctx, p.Node.Host, p.URLs[0]); err != nil {
 			return report(lab.Unclear, "%s is stopped, but its port does not accept connections: %s", p, err)
 		}
-		if checkAnswer(ctx, p, patience) == nil {
+		wait := fitPatience(ctx)
+		if checkAnswer(ctx, p, wait) == nil {
 			return report(lab.Unclear, "%s is stopped but still responds", p)
 		}
-		return report(lab.Active, "process %d of %s is stopped, its port accepts, a request gets no answer within %s", st.PID, p, patience)
+		return report(lab.Active, "process %d of %s is stopped, its port accepts, a request gets no answer within %s", st.PID, p, wait)
 	})
 }
 

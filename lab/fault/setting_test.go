@@ -87,7 +87,7 @@ func TestAConnectionToADeadHostHangsUntilItBoots(t *testing.T) {
 	awaitEnd(t, f, e)
 }
 
-func TestListsAndACPULimit(t *testing.T) {
+func TestListsAndTheLimitsOfAContainer(t *testing.T) {
 	t.Parallel()
 	b := newBed(t, spec(1, 0))
 	lists, e := &fault.Overload{Clients: 2, Kind: "ranges", Prefix: "pods/"}, b.env("lists")
@@ -108,4 +108,30 @@ func TestListsAndACPULimit(t *testing.T) {
 	}
 	heal()
 	awaitEnd(t, limit, e)
+
+	b.exceedMemory()
+}
+
+// exceedMemory has m1 killed by a limit that no etcd can meet, and heals that.
+func (b *bed) exceedMemory() {
+	t := b.t
+	var warnings []string
+	limit, e := &fault.Throttle{Links: fault.Links{Member: named("m1", "m1")}, Memory: 1 << 20}, b.env("memory")
+	e.Journal = lab.NewJournal(nil, time.Now(), func(event lab.Event) {
+		if event.Kind == lab.EventWarning {
+			warnings = append(warnings, event.Text)
+		}
+	})
+	never(t, limit, e, "nothing was injected")
+	if err := limit.Inject(t.Context(), e); err != nil {
+		t.Fatal(err)
+	}
+	until(t, limit, e, lab.Active)
+	until(t, &fault.Crash{Member: named("m1", "m1")}, e, lab.Active)
+
+	b.heal(t, limit, e, record(t, limit))
+	b.ready(1)
+	if len(warnings) == 0 || !strings.Contains(warnings[0], "m1 was killed by its memory limit of 1MiB") {
+		t.Errorf("the report would say %q", warnings)
+	}
 }

@@ -47,6 +47,9 @@ func (f *Slow) Inject(ctx context.Context, e *lab.Env) error {
 	return setRules(ctx, e, f, fmt.Sprintf("delay %s ± %s, loss %g", f.Delay, f.Jitter, f.Loss))
 }
 
+// ProofTime allows for three probes, each with a round trip to connect and one for the message.
+func (f *Slow) ProofTime(*lab.Env) time.Duration { return 12 * (f.Delay + f.Jitter) }
+
 // Verify measures three round trips on every path and takes the shortest, because a
 // busy machine can only make them longer. It must be at least the sum of the delays of
 // both directions, and less if the fault is healed. To prove a loss without a delay,
@@ -76,6 +79,8 @@ func (f *Slow) Verify(ctx context.Context, e *lab.Env) (lab.Effect, error) {
 		return report(lab.Healed, "no rule is left, and none of the slowed links has two running members")
 	case f.Delay == 0 && l.active:
 		return f.measureDelay(ctx, e, open, l.others)
+	case l.active && !hasTime(ctx, f.ProofTime(e)):
+		return verifyDelayQuickly(ctx, e, open, slow)
 	}
 	limit := time.Second + 10*(f.Delay+f.Jitter) + longestDelay(l.others)
 	rtt, err := measureShortest(ctx, e, open, limit, 3)
@@ -109,6 +114,27 @@ func (f *Slow) Verify(ctx context.Context, e *lab.Env) (lab.Effect, error) {
 		return report(lab.Unclear, "%s", err)
 	}
 	return report(lab.Active, "delayed so far: %d; round trips: %s", held, describeTrips(open, rtt))
+}
+
+// verifyDelayQuickly doesn't wait for a whole round trip. No answer may come sooner than the delays allow, and each rule
+// must have counted traffic.
+func verifyDelayQuickly(ctx context.Context, e *lab.Env, ps []pathway, shortest map[pathway]time.Duration) (lab.Effect, error) {
+	wait := fitPatience(ctx)
+	soonest := wait
+	for i, got := range probeAll(ctx, e, ps, wait) {
+		if got.err != nil {
+			continue
+		}
+		if got.rtt < shortest[ps[i]] {
+			return report(lab.Unclear, "a round trip %s takes %s, expected at least %s", ps[i], got.rtt, shortest[ps[i]])
+		}
+		soonest = min(soonest, got.rtt)
+	}
+	held, err := countHeld(ctx, e, ps)
+	if err != nil {
+		return report(lab.Unclear, "%s", err)
+	}
+	return report(lab.Active, "delayed so far: %d; round trips take at least %s", held, soonest.Round(10*time.Microsecond))
 }
 
 // measureDelay proves a loss: some of many messages must be as late as TCP's

@@ -24,27 +24,31 @@ import (
 // Without `from` and `to` it is for all links of the member, in both
 // directions, each with the whole rate.
 //
-// With `cpu` it limits the CPU time of the members instead, as the limit of a container does.
+// With `cpu` or `memory` it limits the members instead, as the limits of a container do.
 type Throttle struct {
 	Links
-	Rate lab.Bandwidth `positional:"yes" min:"4KiB" max:"1Gbit" slow:"divide" doc:"bandwidth per link, such as 100Mbit/s or 512KiB/s"`
-	CPU  lab.Cores     `json:",omitempty" min:"1%" max:"800%" doc:"CPU limit of each member, as a share of one core, such as 10% or 100m"`
+	Rate   lab.Bandwidth `positional:"yes" min:"4KiB" max:"1Gbit" slow:"divide" doc:"bandwidth per link, such as 100Mbit/s or 512KiB/s"`
+	CPU    lab.Cores     `json:",omitempty" min:"1%" max:"800%" doc:"CPU limit of each member, as a share of one core, such as 10% or 100m"`
+	Memory lab.Bytes     `json:",omitempty" min:"1MiB" doc:"memory limit of each member, such as 1GiB. A member that exceeds it is killed, and healing starts it again"`
 }
 
-func (*Throttle) Doc() string { return "Limit the bandwidth or the CPU of members" }
+func (*Throttle) Doc() string { return "Limit the bandwidth, CPU or memory of members" }
 
 func (f *Throttle) Valid() error {
+	isAboutLinks := f.From.Text != "" || f.Clients
 	switch {
-	case (f.Rate == 0) == (f.CPU == 0):
-		return lab.KeyErrorf("expected either {rate} or {cpu}")
-	case f.CPU > 0 && (f.From.Text != "" || f.Clients):
+	case (f.Rate > 0) == f.hasLimits():
+		return lab.KeyErrorf("expected either a {rate}, or a limit for {cpu}, {memory} or both")
+	case f.CPU > 0 && isAboutLinks:
 		return lab.KeyErrorf("{cpu}: expected without {from}, {to} and {clients}, which are about links")
+	case f.Memory > 0 && isAboutLinks:
+		return lab.KeyErrorf("{memory}: expected without {from}, {to} and {clients}, which are about links")
 	}
 	return f.Links.Valid()
 }
 
 func (f *Throttle) Needs() []lab.Capability {
-	if f.CPU > 0 {
+	if f.hasLimits() {
 		return []lab.Capability{lab.CapSignal}
 	}
 	return f.Links.Needs()
@@ -54,15 +58,15 @@ func (f *Throttle) rule() lab.Rule { return lab.Rule{Rate: int64(f.Rate)} }
 
 // Inject sets a rule on every path.
 func (f *Throttle) Inject(ctx context.Context, e *lab.Env) error {
-	if f.CPU > 0 {
-		return f.limitCPU(ctx, e)
+	if f.hasLimits() {
+		return f.setLimits(ctx, e)
 	}
 	return setRules(ctx, e, f, f.Rate.String())
 }
 
 func (f *Throttle) Heal(ctx context.Context, e *lab.Env) error {
-	if f.CPU > 0 {
-		return f.liftCPULimit(ctx, e)
+	if f.hasLimits() {
+		return f.liftLimits(ctx, e)
 	}
 	return f.Links.Heal(ctx, e)
 }
@@ -87,17 +91,29 @@ func (f *Throttle) bound() time.Duration {
 	return time.Duration(float64(f.sample()) / float64(f.Rate) / 2 * float64(time.Second))
 }
 
+// ProofTime allows for one sample on each link, one after the other.
+func (f *Throttle) ProofTime(e *lab.Env) time.Duration {
+	if f.hasLimits() {
+		return 0
+	}
+	paths, _ := f.findPaths(e) // Verify reports the error.
+	return time.Duration(len(paths)) * 2 * f.bound()
+}
+
 // Verify sends a known number of bytes over each path to a member that runs, as
 // a request, and measures how long it takes until it is answered.
 func (f *Throttle) Verify(ctx context.Context, e *lab.Env) (lab.Effect, error) {
-	if f.CPU > 0 {
-		return f.verifyCPULimit(ctx, e)
+	if f.hasLimits() {
+		return f.verifyLimits(ctx, e)
 	}
 	ps, l, err := lookAtLinks(ctx, e, f)
 	if err != nil {
 		return lab.Effect{}, err
 	}
 	ps = slices.DeleteFunc(ps, func(p pathway) bool { return p.to == client || !l.isOpen(p) || l.others[p].Rate > 0 })
+	if l.active && len(ps) > 0 && !hasTime(ctx, f.ProofTime(e)) {
+		return f.verifyQuickly(ctx, e, ps)
+	}
 	bound, lanes := f.bound(), 4 // few at a time, because they share the rate
 	if !l.active {
 		bound, lanes = bound+longestDelay(l.others), 1
@@ -131,6 +147,25 @@ func (f *Throttle) Verify(ctx context.Context, e *lab.Env) (lab.Effect, error) {
 		return report(lab.Active, "%s have passed the limiters of %s", lab.Bytes(held).Rounded(), listPaths(ps))
 	}
 	return report(lab.Active, "%s", text)
+}
+
+// verifyQuickly doesn't wait for the samples to arrive. None may arrive too early, and each limiter must have counted traffic.
+func (f *Throttle) verifyQuickly(ctx context.Context, e *lab.Env, ps []pathway) (lab.Effect, error) {
+	wait := fitPatience(ctx)
+	err := lab.Each(ps, func(_ int, p pathway) error {
+		if took, err := f.send(ctx, e, p, wait); err == nil && f.isTimed() && took < f.bound() {
+			return fmt.Errorf("%s %s in %s, expected at least %s", p, lab.Bytes(f.sample()), took.Round(time.Millisecond), f.bound())
+		}
+		return nil
+	})
+	if err != nil {
+		return report(lab.Unclear, "%s", err)
+	}
+	held, err := countHeld(ctx, e, ps)
+	if err != nil {
+		return report(lab.Unclear, "%s", err)
+	}
+	return report(lab.Active, "%s have met the limiters of %s", lab.Bytes(held).Rounded(), listPaths(ps))
 }
 
 // sendAll sends a sample on every path, lanes of them at a time.

@@ -37,6 +37,12 @@ func (*Wipe) Doc() string { return "Wipe a member's data directory" }
 
 func (*Wipe) Needs() []lab.Capability { return []lab.Capability{lab.CapSignal} }
 
+// StartsLate is true if the restart is part of the fault.
+func (f *Wipe) StartsLate() bool { return f.Revived }
+
+// ProofTime allows for a supervisor that waits before the restart.
+func (f *Wipe) ProofTime(e *lab.Env) time.Duration { return restartDelay(e, f.Revived) }
+
 // The names of the removed data: while the fault is active, and afterwards if it is
 // lost for good.
 const (

@@ -24,30 +24,33 @@ import (
 
 // What can be asked. Not every process knows every method.
 const (
-	MethodStart     = "/process/start"
-	MethodStop      = "/process/stop"
-	MethodSignal    = "/process/signal"
-	MethodState     = "/process/state"
-	MethodRunner    = "/process/runner" // see lab.Runner
-	MethodLimitCPU  = "/cpu/limit"
-	MethodPeriods   = "/cpu/periods"
-	MethodSet       = "/links/set"
-	MethodClear     = "/links/clear"
-	MethodRules     = "/links/rules"
-	MethodProbe     = "/links/probe"
-	MethodInject    = "/trace/inject"
-	MethodUninject  = "/trace/clear"
-	MethodHits      = "/trace/hits"
-	MethodZoneSet   = "/zone/set"
-	MethodZoneClear = "/zone/clear"
-	MethodZone      = "/zone"
-	MethodLookup    = "/zone/lookup"
-	MethodKeep      = "/keep"
-	MethodAlive     = "/alive" // the owner of the lab lives; whether the dead man's switch fell before
-	MethodArm       = "/dead-man/arm"
-	MethodDisarm    = "/dead-man/disarm"
-	MethodTrace     = "/trace/probe" // why processes cannot be traced
-	MethodPowerCut  = "/power/probe" // why power cuts cannot be simulated
+	MethodStart       = "/process/start"
+	MethodStop        = "/process/stop"
+	MethodSignal      = "/process/signal"
+	MethodState       = "/process/state"
+	MethodRunner      = "/process/runner" // see lab.Runner
+	MethodLimitCPU    = "/cpu/limit"
+	MethodPeriods     = "/cpu/periods"
+	MethodLimitMemory = "/memory/limit"
+	MethodMemory      = "/memory/usage"
+	MethodSet         = "/links/set"
+	MethodClear       = "/links/clear"
+	MethodRules       = "/links/rules"
+	MethodProbe       = "/links/probe"
+	MethodInject      = "/trace/inject"
+	MethodUninject    = "/trace/clear"
+	MethodHits        = "/trace/hits"
+	MethodDelays      = "/trace/delays"
+	MethodZoneSet     = "/zone/set"
+	MethodZoneClear   = "/zone/clear"
+	MethodZone        = "/zone"
+	MethodLookup      = "/zone/lookup"
+	MethodKeep        = "/keep"
+	MethodAlive       = "/alive" // the owner of the lab lives; whether the dead man's switch fell before
+	MethodArm         = "/dead-man/arm"
+	MethodDisarm      = "/dead-man/disarm"
+	MethodTrace       = "/trace/probe" // why processes cannot be traced
+	MethodPowerCut    = "/power/probe" // why power cuts cannot be simulated
 )
 
 // Params is what a request may carry; each method uses some of it.
@@ -61,6 +64,7 @@ type Params struct {
 	Inject lab.Injection  `json:"inject,omitzero"`
 	Undo   [][]string     `json:"undo,omitempty"`
 	Cores  float64        `json:"cores,omitempty"`
+	Bytes  int64          `json:"bytes,omitempty"`
 	Kind   string         `json:"kind,omitempty"`
 	Name   string         `json:"name,omitempty"`
 	Zone   lab.ZoneChange `json:"zone,omitzero"`

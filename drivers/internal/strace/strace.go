@@ -65,6 +65,8 @@ type trace struct {
 	passed chan struct{} // closed when enough have passed
 	stop   context.CancelFunc
 	done   chan struct{} // closed when the tracer is gone
+
+	heldSince atomic.Pointer[time.Time] // nil unless a call is being delayed
 }
 
 func (t *Traces) Inject(ctx context.Context, owner, host string, in lab.Injection) error {
@@ -220,6 +222,7 @@ func (t *trace) run(ctx context.Context, attached chan<- error) {
 		}
 		inject = t.watch(ctx, s, files, inject)
 		s.kill()
+		t.heldSince.Store(nil)
 	}
 	report(lab.ErrNotRunning)
 }
@@ -279,7 +282,9 @@ type strace struct {
 func (t *trace) attach(ctx context.Context, files []string, inject bool) (*strace, error) {
 	calls := strings.Join(t.in.Calls, ",")
 	args := []string{"-f", "-p", strconv.Itoa(t.life.PID), "-e", "trace=" + calls, "-e", "signal=none"}
+	enter := func() {}
 	if inject {
+		enter = t.noteHeld
 		what := "inject=" + calls
 		if t.in.Errno != "" {
 			what += ":error=" + t.in.Errno
@@ -292,7 +297,7 @@ func (t *trace) attach(ctx context.Context, files []string, inject bool) (*strac
 	for _, f := range files {
 		args = append(args, "-P", f)
 	}
-	return startStrace(t.forker, t.life.PID, args, t.env, t.line)
+	return startStrace(t.forker, t.life.PID, args, t.env, enter, t.line)
 }
 
 // answered matches a call that has returned; strace aligns the results.
@@ -303,6 +308,7 @@ func (t *trace) line(s string) {
 	switch {
 	case strings.HasSuffix(s, "(INJECTED)") || strings.HasSuffix(s, "(DELAYED)"):
 		t.hits.Add(1)
+		t.heldSince.Store(nil)
 	case t.in.After > 0 && answered.MatchString(s):
 		if t.seen.Add(1) == int64(t.in.After) {
 			close(t.passed)
@@ -310,7 +316,7 @@ func (t *trace) line(s string) {
 	}
 }
 
-func startStrace(f process.Forker, target int, args, env []string, line func(string)) (*strace, error) {
+func startStrace(f process.Forker, target int, args, env []string, enter func(), line func(string)) (*strace, error) {
 	path, err := exec.LookPath("strace")
 	if err != nil {
 		return nil, err
@@ -332,6 +338,7 @@ func startStrace(f process.Forker, target int, args, env []string, line func(str
 	}
 	go func() {
 		lines := bufio.NewScanner(out)
+		lines.Split(splitCalls(enter))
 		for lines.Scan() {
 			if text := lines.Text(); strings.HasPrefix(text, "strace: ") {
 				if s.said.Len() < 1000 {
@@ -411,7 +418,7 @@ func Probe(ctx context.Context) string {
 	args := []string{"-p", strconv.Itoa(child.Process.Pid), "-e", "trace=fdatasync", "-e", "inject=fdatasync:delay_enter=1"}
 	fork := process.NewForker()
 	defer close(fork)
-	s, err := startStrace(fork, child.Process.Pid, args, nil, func(string) {})
+	s, err := startStrace(fork, child.Process.Pid, args, nil, func() {}, func(string) {})
 	if err != nil {
 		return err.Error()
 	}

@@ -1,14 +1,19 @@
 package strace
 
 import (
+	"bufio"
 	"context"
+	"fmt"
 	"os"
 	"os/exec"
 	"path/filepath"
 	"strings"
 	"sync"
 	"testing"
+	"testing/iotest"
+	"time"
 
+	"github.com/etcdrill/etcdrill/fixtures/testenv"
 	"github.com/etcdrill/etcdrill/lab"
 	"github.com/etcdrill/etcdrill/lab/process"
 )
@@ -58,5 +63,32 @@ func TestComplaintIsPassedOn(t *testing.T) {
 	err := traceWriter(t).Inject(t.Context(), "typo", "m1", lab.Injection{Calls: []string{"scribble"}, Errno: "EIO", Files: "wal"})
 	if err == nil || !strings.Contains(err.Error(), "scribble") {
 		t.Errorf("got %v", err)
+	}
+}
+
+func TestACallIsSeenWhileItIsHeld(t *testing.T) {
+	traces := traceWriter(t)
+	testenv.Must(t, traces.Inject(t.Context(), "stall", "m1", lab.Injection{Calls: []string{"write"}, Delay: time.Hour, Files: "wal"}))
+	testenv.Until(t, time.Minute, "a held call", func(context.Context) error {
+		if got := traces.ReadDelays("stall", "m1"); got.Held == 0 || got.Finished > 0 {
+			return fmt.Errorf("got %+v", got)
+		}
+		return nil
+	})
+	if got := traces.ReadDelays("another", "m1"); got != (Delays{}) {
+		t.Errorf("another owner gets %+v", got)
+	}
+}
+
+func TestEachCallIsEnteredOnce(t *testing.T) {
+	const output = "strace: Process 7 attached\n[pid  7] fdatasync(8) = 0 (DELAYED)\n[pid  7] write(8, \"f(x)\" <unfinished ...>\n" +
+		"[pid  7] <... write resumed>) = 4 (DELAYED)\n[pid  9] +++ exited with 0 +++\nfdatasync(8"
+	calls := 0
+	lines := bufio.NewScanner(iotest.OneByteReader(strings.NewReader(output)))
+	lines.Split(splitCalls(func() { calls++ }))
+	for lines.Scan() {
+	}
+	if calls != 3 {
+		t.Errorf("got %d calls, want 3", calls)
 	}
 }

@@ -78,3 +78,6 @@ func (f *ExpireTokens) Heal(context.Context, *lab.Env) error {
 	f.witness = ""
 	return nil
 }
+
+// StartsLate is true, because healing ends nothing, so `for` is only a wait after the proof.
+func (*ExpireTokens) StartsLate() bool { return true }

@@ -3,6 +3,7 @@ package clientfault
 import (
 	"context"
 	"slices"
+	"time"
 
 	"github.com/etcdrill/etcdrill/lab"
 	"github.com/etcdrill/etcdrill/lab/fault"
@@ -28,6 +29,12 @@ func (f *NoLeader) cut() *fault.Cut { return &fault.Cut{Member: f.Member, Shape:
 func (f *NoLeader) Needs() []lab.Capability { return f.cut().Needs() }
 
 func (f *NoLeader) Inject(ctx context.Context, e *lab.Env) error { return f.cut().Inject(ctx, e) }
+
+// StartsLate is true, because the member keeps its leader for an election timeout after the cut.
+func (*NoLeader) StartsLate() bool { return true }
+
+// ProofTime allows for the longest election timeout that a member may draw.
+func (*NoLeader) ProofTime(e *lab.Env) time.Duration { return 2 * e.Spec.Election }
 
 func (f *NoLeader) Verify(ctx context.Context, e *lab.Env) (lab.Effect, error) {
 	effect, err := f.cut().Verify(ctx, e)

@@ -82,3 +82,6 @@ func (f *RevokeLease) Heal(context.Context, *lab.Env) error {
 	f.revoked = nil
 	return nil
 }
+
+// StartsLate is true, because healing ends nothing, so `for` is only a wait after the proof.
+func (*RevokeLease) StartsLate() bool { return true }

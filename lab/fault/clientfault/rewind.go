@@ -90,3 +90,6 @@ func (f *Rewind) Heal(ctx context.Context, e *lab.Env) error {
 	f.reached = 0
 	return lab.Each(listMembers(e), func(_ int, m *lab.Node) error { return m.Etcd.Start(ctx) })
 }
+
+// StartsLate is true, because clients meet the old revision only when the members serve again.
+func (*Rewind) StartsLate() bool { return true }
