@@ -27,6 +27,7 @@ func (o *Original) Apply(ctx context.Context, d lab.Driver, spec *lab.Spec, isGi
 		addFact(spec, "%s", o.data.describe())
 	}
 	o.applySettings(spec, isGiven)
+	o.listLimits(spec)
 	if spec.Etcd == "" && !spec.ByDNS() && !o.keepsShape {
 		o.applyVersion(ctx, d, spec)
 	}

@@ -29,6 +29,9 @@ type Original struct {
 	version    string      // of etcd, if a manifest names it
 	etcd       *etcdChoice // nil until a lab needs it
 	keepsShape bool        // see KeepShape
+
+	limits  found.Limits // They are left out, and listed.
+	runtime []string     // as in found.SettingsFile; also left out
 }
 
 // maxSettingsFile is the limit for a file with settings.
@@ -76,6 +79,8 @@ func (o *Original) AddFile(ctx context.Context, path string) error {
 		return err
 	}
 	o.version = cmp.Or(file.Version, o.version)
+	o.limits = cmp.Or(file.Limits, o.limits)
+	o.runtime = append(o.runtime, file.Runtime...)
 	o.addSettings(filepath.Base(path), file.Values)
 	return nil
 }

@@ -157,3 +157,43 @@ func TestLabsThatCannotHoldTheDataAreRefused(t *testing.T) {
 		t.Errorf("want room for the data and isolated API servers, got %+v", spec)
 	}
 }
+
+func TestLimitsAreListedWithTheStepThatAppliesThem(t *testing.T) {
+	const pod = "kind: Pod\nspec:\n  containers:\n" +
+		"  - {name: proxy, command: [proxy], resources: {limits: {memory: 7Mi}}, env: [{name: GOGC, value: '7'}]}\n" +
+		"  - {name: etcd, command: [etcd, --snapshot-count=5], %s}\n"
+	for name, c := range map[string]struct{ file, want string }{
+		"both limits": {
+			file: fmt.Sprintf(pod, "resources: {limits: {cpu: 200m, memory: 1.5Gi}}"),
+			want: "The Pod's limits are left out: cpu 200m, memory 1.5Gi|" +
+				"This step applies limits to the lab: {break: throttle, member: all, cpu: 200m, memory: 1536MiB}",
+		},
+		"numbers, and more cores than throttle takes": {
+			file: fmt.Sprintf(pod, "resources: {limits: {cpu: 16, memory: 1073741824}}"),
+			want: "The Pod's limits are left out: cpu 16, memory 1073741824|" +
+				"This step applies limits to the lab: {break: throttle, member: all, memory: 1GiB}",
+		},
+		"no quantity": {
+			file: fmt.Sprintf(pod, "resources: {limits: {memory: {a: b}}}"),
+			want: "The Pod's limits are left out: memory unreadable",
+		},
+		"only requests": {file: fmt.Sprintf(pod, "resources: {requests: {cpu: 100m}}")},
+		"variables": {
+			file: fmt.Sprintf(pod, "env: [{name: GOGC, value: '50'}, {name: GOMEMLIMIT, valueFrom: {a: b}}, {name: GOOGLE_KEY, value: x}]"),
+			want: "Variables of the Go runtime are left out: GOGC=50, GOMEMLIMIT",
+		},
+		"environment file": {
+			file: "ETCD_SNAPSHOT_COUNT=5\nGOMEMLIMIT=\"200MiB\"\n",
+			want: "Variables of the Go runtime are left out: GOMEMLIMIT=200MiB",
+		},
+	} {
+		o, err := readOriginal(t, c.file)
+		if err != nil {
+			t.Fatalf("%s: %v", name, err)
+		}
+		afterSettings := applyTo(t, o, "", func(*lab.Spec) {}).Origin.Facts[1:]
+		if got := strings.Join(afterSettings, "|"); got != c.want {
+			t.Errorf("%s: got %q, want %q", name, got, c.want)
+		}
+	}
+}

@@ -38,6 +38,7 @@ type container struct {
 		Path string `yaml:"mountPath"`
 		Sub  string `yaml:"subPath"`
 	} `yaml:"volumeMounts"`
+	Resources struct{ Limits map[string]any } // A quantity may be a number or text.
 }
 
 // parseManifest reads a manifest. The kubelet takes every file in its directory for one.
@@ -104,8 +105,11 @@ func (m Manifest) start(c container) Command {
 
 // FindEtcd finds the container that runs an etcd, and how that is started.
 func (m Manifest) FindEtcd() (Command, bool) {
-	var out Command
-	ok := false
+	_, command, ok := m.findEtcdContainer()
+	return command, ok
+}
+
+func (m Manifest) findEtcdContainer() (etcd container, out Command, ok bool) {
 	for _, c := range m.containers {
 		s := m.start(c)
 		if len(c.Command) == 0 && IsEtcdName(path.Base(strings.SplitN(c.Image, ":", 2)[0])) &&
@@ -117,9 +121,9 @@ func (m Manifest) FindEtcd() (Command, bool) {
 			continue
 		}
 		s.Argv = argv
-		out, ok = s, true
+		etcd, out, ok = c, s, true
 	}
-	return out, ok
+	return etcd, out, ok
 }
 
 // FindProgram finds the container that runs a program of Kubernetes, and how that is started.

@@ -17,12 +17,21 @@ type SettingsFile struct {
 	Values map[string]string
 	// Version is that of the image in a manifest, or empty.
 	Version string
+	// Limits are those of etcd's container in a manifest.
+	Limits Limits
+	// Runtime has the variables that tune Go's runtime, such as GOMEMLIMIT=200MiB. One whose value can't be shown has only its name.
+	Runtime []string
 }
+
+// Limits has quantities as a manifest writes them, such as 200m and 256Mi. An empty one is no limit.
+type Limits struct{ CPU, Memory string }
 
 var (
 	variableLine  = regexp.MustCompile(`(?m)^\s*(export\s+)?(ETCD_\w+|DAEMON_ARGS)\s*=`)
 	manifestLine  = regexp.MustCompile(`(?m)^\s*kind\s*:|"kind"\s*:`)
 	inlineComment = regexp.MustCompile(`(?m)[ \t]+#.*$`)
+	runtimeName   = regexp.MustCompile(`^GO(MEMLIMIT|GC|MAXPROCS|DEBUG)$`)
+	plainValue    = regexp.MustCompile(`^[\w.,=+-]{1,80}$`)
 	imageVersion  = regexp.MustCompile(`etcd[^/:]*:v?(3\.[0-9]+\.[0-9]+)`)
 )
 
@@ -35,7 +44,7 @@ func ParseSettingsFile(data []byte) (f SettingsFile, err error) {
 	case manifestLine.MatchString(text):
 		f, err = parsePodSettings(text)
 	case variableLine.MatchString(text):
-		f.Values, err = parseVariables(text)
+		f, err = parseVariables(text).readAsSettingsFile()
 	default:
 		var config settings.Settings
 		if config, err = settings.ParseConfigFile([]byte(text)); err != nil {
@@ -77,20 +86,32 @@ func parsePodSettings(text string) (f SettingsFile, err error) {
 	if err != nil {
 		return f, err
 	}
-	command, ok := manifest.FindEtcd()
+	etcd, command, ok := manifest.findEtcdContainer()
 	if !ok {
 		return f, errors.New("it is no Pod with a container that starts etcd")
 	}
+	f, err = command.readAsSettingsFile()
+	f.Limits = Limits{CPU: etcd.readLimit("cpu"), Memory: etcd.readLimit("memory")}
 	for _, c := range manifest.containers {
 		if m := imageVersion.FindStringSubmatch(c.Image); m != nil && (f.Version == "" || c.Name == "etcd") {
 			f.Version = m[1]
 		}
 	}
-	f.Values, err = command.listSettings()
 	return f, err
 }
 
-func parseVariables(text string) (map[string]string, error) {
+func (c container) readLimit(resource string) string {
+	limit := c.Resources.Limits[resource]
+	if limit == nil {
+		return ""
+	}
+	if text := fmt.Sprint(limit); plainValue.MatchString(text) {
+		return text
+	}
+	return "unreadable"
+}
+
+func parseVariables(text string) Command {
 	command := Command{Argv: []string{"etcd"}}
 	for _, variable := range parseEnvironmentFile(inlineComment.ReplaceAllString(text, "")) {
 		variable = strings.TrimSpace(strings.TrimPrefix(variable, "export"))
@@ -102,7 +123,21 @@ func parseVariables(text string) (map[string]string, error) {
 			command.Env = append(command.Env, variable)
 		}
 	}
-	return command.listSettings()
+	return command
+}
+
+func (s Command) readAsSettingsFile() (f SettingsFile, err error) {
+	for _, variable := range s.Env {
+		switch name, value, _ := strings.Cut(variable, "="); {
+		case !runtimeName.MatchString(name), value == "":
+		case plainValue.MatchString(value) && !strings.Contains(value, unknownMark):
+			f.Runtime = append(f.Runtime, variable)
+		default:
+			f.Runtime = append(f.Runtime, name)
+		}
+	}
+	f.Values, err = s.listSettings()
+	return f, err
 }
 
 // listSettings returns what the variables and flags set, including what etcd doesn't know.
