@@ -115,12 +115,14 @@ func TestKubernetesIsComparedWithItsHosts(t *testing.T) {
 func TestAMetricIsNeededFromEachMember(t *testing.T) {
 	inRuleLab(t, func(l *ruleLab, expect func(string, string, ...string)) {
 		const histogram = "# TYPE h histogram\nh_bucket{le=\"1\"} 0\nh_bucket{le=\"+Inf\"} 9\nh_sum 20\nh_count 9\n"
-		l.m1.pages["metrics"] = "# TYPE g_milliseconds gauge\ng_milliseconds 2000\n# TYPE c counter\nc 1\n" + histogram
+		l.m1.pages["metrics"] = "# TYPE g_milliseconds gauge\ng_milliseconds 2000\n# TYPE c counter\nc{a=\"b\"} 1\n" + histogram
+		l.m1.pages["metrics"] += "# TYPE unlabeled counter\nunlabeled 0\n"
 		l.m2.pages["metrics"] = "# TYPE other gauge\nother 1\n"
 		l.m3.stop()
 		expect("metric name=c below=2", "error", "could not read", "m3")
 		l.m3.status.Absent = true
 		expect("metric name=c above=-1 below=2", "ok")
+		expect("metric name=unlabeled is=0", "error", "m2 does not have")
 		expect("metric name=c increase=true is=1", "fail", "increase of c", "m2")
 		l.m2.status.Absent = true // It still answers.
 		expect("metric name=g_milliseconds below=3s", "error", "m2 does not have")

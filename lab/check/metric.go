@@ -213,6 +213,8 @@ func explainAbsence(ctx context.Context, e *lab.Env, member string, rule metricR
 		return fmt.Errorf("%s is not a histogram, so it has no quantile", rule.Name)
 	case isHistogram || isValue:
 		return fmt.Errorf("no member has a series with the labels of %s. Leave out those that Prometheus adds, such as job", rule)
+	case strings.HasPrefix(rule.Name, "grpc_server_handling_seconds"):
+		return fmt.Errorf("no member has the metric %s: etcd exports it only with `metrics: extensive` in `cluster.flags`", rule.Name)
 	case rule.Name == metrics.RoundTrip:
 		return fmt.Errorf("no member has the metric %s yet: %s", rule.Name, roundTripAdvice)
 	}
@@ -228,7 +230,7 @@ func explainAbsence(ctx context.Context, e *lab.Env, member string, rule metricR
 // evaluate returns a member's value, or a quantile for each set of labels, so that quick peers don't hide a slow one.
 func (r metricRule) evaluate(member string, page, union metrics.Page) ([]metricValue, error) {
 	if r.quantile == 0 {
-		if !r.isIn(page) && !union.Select(r.Selector).HasCounter() { // A counter may be missing while it is 0.
+		if !r.isIn(page) && !union.Select(r.Selector).IsMissingAtZero() {
 			return nil, fmt.Errorf("%s does not have the metric %s", member, r)
 		}
 		return []metricValue{{member: member, value: page.Select(r.Selector).Sum()}}, nil

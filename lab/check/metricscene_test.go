@@ -87,8 +87,10 @@ func TestAMetricThatWasNotMeasuredNeverHolds(t *testing.T) {
 	s := &stage{bench: &bench{Lab: &labtest.Lab{}}}
 	recordFakeMetrics(t, s)
 	for arguments, want := range map[string]string{
-		"member=m1 name=erors_total":                `error: no member has the metric erors_total (did you mean "errors_total"?)`,
-		"member=m1 name=errors_total{job=etcd}":     "error: no member has a series with the labels",
+		"member=m1 name=erors_total":            `error: no member has the metric erors_total (did you mean "errors_total"?)`,
+		"member=m1 name=errors_total{job=etcd}": "error: no member has a series with the labels",
+		"member=m1 name=grpc_server_handling_seconds": "error: no member has the metric grpc_server_handling_seconds: " +
+			"etcd exports it only with `metrics: extensive`",
 		"member=m1 name=sync_seconds":               "error: sync_seconds is a histogram",
 		"member=m1 name=size_bytes quantile=0.5":    "error: size_bytes is not a histogram",
 		"member=m2 name=sync_seconds quantile=0.5":  "inconclusive: m2 has no observation",
@@ -114,6 +116,57 @@ func TestAMetricCheckThatCannotWorkIsInvalid(t *testing.T) {
 	} {
 		if _, err := parseStep("check: metric, name: errors_total, " + arguments); err == nil || !strings.Contains(err.Error(), says) {
 			t.Errorf("%s: got %v, want %q", arguments, err, says)
+		}
+	}
+}
+
+// recordOneMember records the increase of a metric during "step", on a member whose metrics come from a handler.
+func recordOneMember(t *testing.T, name string, handler http.Handler) (*stage, *metrics.Recorder) {
+	server := httptest.NewServer(handler)
+	t.Cleanup(server.Close)
+	node := &lab.Node{Name: "m1", Host: &metricsHost{}, Etcd: lab.Etcd{HealthURL: server.URL}}
+	const slower = 100 // No scrape times out, and the recorder's own ones are rare.
+	cluster := &lab.Cluster{Spec: lab.Spec{Members: 1, Slower: slower}, Nodes: []*lab.Node{node}}
+	query := metrics.Query{Selector: metrics.Selector{Name: name}, During: "step", IsAboutChanges: true}
+	recorder := metrics.StartRecorder(t.Context(), cluster, []metrics.Query{query}, time.Now(), io.Discard)
+	s := &stage{bench: &bench{Lab: &labtest.Lab{}}}
+	s.Env = &lab.Env{Cluster: cluster, Held: &lab.Held{}}
+	s.Held.Put(metrics.HeldName, recorder)
+	t.Cleanup(s.Held.Close)
+	return s, recorder
+}
+
+func TestAnIncreaseIncludesWhatWasCountedRightBeforeARestart(t *testing.T) {
+	for _, name := range []string{"etcd_disk_wal_write_bytes_total", "etcd_debugging_mvcc_total_put_size_in_bytes"} {
+		host := &metricsHost{}
+		show := func(value int) { host.page.Store(fmt.Sprintf("# TYPE %s gauge\n%[1]s %d\n", name, value)) }
+		show(100)
+		s, recorder := recordOneMember(t, name, host)
+		recorder.Begin(t.Context(), "step")
+		show(5100)
+		recorder.CatchUp(t.Context())
+		show(20)
+		must(t, s.call(t, "metric member=m1 increase=true during=step is=5020 name="+name))
+	}
+}
+
+func TestAnIncreaseNeedsAScrapeAtBothEndsOfItsPeriod(t *testing.T) {
+	for _, failsAtBegin := range []bool{true, false} {
+		var isBroken atomic.Bool
+		s, recorder := recordOneMember(t, "errors_total", http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
+			if isBroken.Load() {
+				w.WriteHeader(http.StatusInternalServerError)
+			}
+			fmt.Fprint(w, "# TYPE errors_total counter\nerrors_total 1\n")
+		}))
+		recorder.CatchUp(t.Context())
+		isBroken.Store(failsAtBegin)
+		recorder.Begin(t.Context(), "step")
+		isBroken.Store(!failsAtBegin)
+		recorder.End(t.Context(), "step")
+		isBroken.Store(false)
+		if err := s.call(t, "metric member=m1 name=errors_total increase=true during=step is=0"); lab.VerdictOf(err) != lab.Inconclusive {
+			t.Errorf("a scrape fails at the beginning: %t: got %v", failsAtBegin, err)
 		}
 	}
 }

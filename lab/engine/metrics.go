@@ -27,10 +27,13 @@ func (r *run) recordMetrics(ctx context.Context, s *Session) (stop func(), err e
 
 // beginPeriod tells the recorder about a named step. The period of a fault outlasts its step, so healFault ends it.
 func (s *Session) beginPeriod(ctx context.Context, step *lab.Step) (end func()) {
+	recorder := metrics.FindRecorder(s.Held)
+	if step.Kind == "break" || step.Kind == "do" && step.Name != "wait" {
+		recorder.CatchUp(ctx)
+	}
 	if step.As == "" {
 		return func() {}
 	}
-	recorder := metrics.FindRecorder(s.Held)
 	recorder.Begin(ctx, step.As)
 	if step.Kind == "break" {
 		return func() {}

@@ -58,8 +58,13 @@ func (p Page) add(family *dto.MetricFamily, sample *model.Sample) {
 	}
 	delete(s.Labels, model.MetricNameLabel)
 	isPartOfHistogram := s.Name != family.GetName()
-	s.IsCounter = isPartOfHistogram || family.GetType() == dto.MetricType_COUNTER
+	s.IsCounter = isPartOfHistogram || family.GetType() == dto.MetricType_COUNTER || isCounterInDisguise(s.Name)
 	p[s.Name+formatLabels(s.Labels)] = s
+}
+
+// isCounterInDisguise knows the counters that etcd declares as gauges. Its other gauges with "total" in their names are true ones.
+func isCounterInDisguise(name string) bool {
+	return name == "etcd_disk_wal_write_bytes_total" || name == "etcd_debugging_mvcc_total_put_size_in_bytes"
 }
 
 func formatLabels(labels model.Metric) string {
@@ -120,6 +125,16 @@ func (p Page) Sum() (sum float64) {
 func (p Page) HasCounter() bool {
 	for _, s := range p {
 		if s.IsCounter {
+			return true
+		}
+	}
+	return false
+}
+
+// IsMissingAtZero tells whether the series are counters with labels, which a member shows only once it has counted something.
+func (p Page) IsMissingAtZero() bool {
+	for _, s := range p {
+		if s.IsCounter && len(s.Labels) > 0 {
 			return true
 		}
 	}

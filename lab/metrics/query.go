@@ -41,7 +41,7 @@ func ListQueries(d *lab.Drill) (queries []Query) {
 // HeldName is the name of a run's Recorder in lab.Held.
 const HeldName = "metrics"
 
-// FindRecorder returns nil outside a run. Begin, End and Follows may be called on that.
+// FindRecorder returns nil outside a run. Begin, End, CatchUp and Follows may be called on that.
 func FindRecorder(held *lab.Held) *Recorder {
 	if held == nil {
 		return nil
@@ -55,8 +55,8 @@ type period struct{ begin, end []mark }
 
 // mark has a member's totals at one moment, or its last ones if it did not answer.
 type mark struct {
-	totals   Page
-	timedOut bool // It may have counted more since.
+	totals  Page
+	isStale bool // It runs, so it may have counted more since.
 }
 
 // Begin notes that a fault or a named step begins, perhaps again. It costs nothing unless a query is about it.
@@ -81,6 +81,18 @@ func (r *Recorder) End(ctx context.Context, name string) {
 	r.periods[name] = period{begin: r.periods[name].begin, end: marks}
 }
 
+// CatchUp scrapes all members before a step that may end their processes, whose last counts would otherwise be lost.
+// It costs nothing unless a query is about changes.
+func (r *Recorder) CatchUp(ctx context.Context) {
+	if r == nil || !slices.ContainsFunc(r.queries, func(q Query) bool { return q.IsAboutChanges }) {
+		return
+	}
+	const timeout = 250 * time.Millisecond // A member that hangs must not hold up the drill.
+	ctx, cancel := context.WithTimeout(ctx, r.spec.Long(timeout))
+	defer cancel()
+	r.readMarks(ctx)
+}
+
 func (r *Recorder) isQueried(name string) bool {
 	return r != nil && slices.ContainsFunc(r.queries, func(q Query) bool {
 		return q.During == name || q.IsQuantile && NameActivePart(q.During) == name
@@ -93,7 +105,7 @@ func (r *Recorder) readMarks(ctx context.Context) []mark {
 	marks := make([]mark, len(r.trackers))
 	_ = lab.Each(r.trackers, func(i int, t *tracker) error {
 		read, err := t.read(ctx)
-		marks[i] = mark{totals: read.totals, timedOut: err != nil && ctx.Err() != nil}
+		marks[i] = mark{totals: read.totals, isStale: err != nil && (ctx.Err() != nil || isRejection(err))}
 		return nil
 	})
 	return marks
@@ -129,11 +141,11 @@ func (r *Recorder) Answer(ctx context.Context, member string, q Query) (Page, er
 		return nil, err
 	case !q.IsAboutChanges:
 		return read.now, nil
-	case p.begin[i].totals == nil && !t.isSpare:
+	case p.begin[i].isStale, p.begin[i].totals == nil && !t.isSpare:
 		return nil, &lab.InconclusiveError{What: member + " did not show its metrics in time, so there is nothing to compare with"}
 	case p.end == nil:
 		return read.totals.since(p.begin[i].totals), nil
-	case p.end[i].timedOut:
+	case p.end[i].isStale:
 		return nil, &lab.InconclusiveError{What: member + " did not show its metrics in time at the end of " + q.During}
 	}
 	return p.end[i].totals.since(p.begin[i].totals), nil

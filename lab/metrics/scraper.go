@@ -2,6 +2,8 @@ package metrics
 
 import (
 	"context"
+	"crypto/tls"
+	"errors"
 	"fmt"
 	"io"
 	"net"
@@ -16,6 +18,15 @@ const (
 	scrapeTimeout = 5 * time.Second
 	maxPageBytes  = 64 << 20
 )
+
+var errStatus = errors.New("HTTP status")
+
+// isRejection tells whether a scrape has failed although the member runs.
+func isRejection(err error) bool {
+	var network *net.OpError
+	isAlert := errors.As(err, &network) && network.Op == "remote error"
+	return isAlert || errors.Is(err, errStatus) || errors.As(err, new(*tls.CertificateVerificationError))
+}
 
 // Scrape reads a member's metrics once, and needs no login. For names, see Parse.
 func Scrape(ctx context.Context, node *lab.Node, names ...string) (Page, error) {
@@ -61,7 +72,7 @@ func (s scraper) get(ctx context.Context) (string, error) {
 	}
 	defer func() { _ = response.Body.Close() }()
 	if response.StatusCode != http.StatusOK {
-		return "", fmt.Errorf("HTTP status %d", response.StatusCode)
+		return "", fmt.Errorf("%w %d", errStatus, response.StatusCode)
 	}
 	var text strings.Builder
 	_, err = io.Copy(&text, http.MaxBytesReader(nil, response.Body, maxPageBytes))
