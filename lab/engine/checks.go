@@ -13,6 +13,8 @@ const (
 	checkInterval = 20 * time.Millisecond
 	// deadlineReselect limits the wait for selectors between two requests, which would otherwise hide an outage or look like one.
 	deadlineReselect = 100 * time.Millisecond
+	// longestUnseen is how far from the end of `for` its last call may begin.
+	longestUnseen = 250 * time.Millisecond
 )
 
 // checkRun is one step that calls a check, as often as its `within` and `for` require.
@@ -140,6 +142,10 @@ func (c *checkRun) sustain(ctx context.Context) error {
 		}
 	}
 
+	if err := c.confirmEnd(ctx, begin.Add(c.step.For)); err != nil {
+		return failAt(c.called, err)
+	}
+
 	// One long wait may have filled the time. Only further requests tell an outage from a cluster that is always slow.
 	for waits.needsBaseline() && c.call(ctx) == nil && c.seen.Served {
 		waits.baseline = append(waits.baseline, time.Since(c.called))
@@ -151,4 +157,18 @@ func (c *checkRun) sustain(ctx context.Context) error {
 		return failAt(outage.start, lab.Failf("there was no answer for %s", outage.length.Round(time.Millisecond)))
 	}
 	return nil
+}
+
+// confirmEnd calls the check once more if its last call began long before the end of `for`. That call may have looked only at first,
+// and then waited for a silent member. A request that was served, or that stayed unanswered, covers all of its time.
+func (c *checkRun) confirmEnd(ctx context.Context, end time.Time) error {
+	margin := c.session.long(longestUnseen)
+	if c.seen.Served || c.seen.InTime || end.Sub(c.called) <= margin {
+		return nil
+	}
+	err := c.call(ctx)
+	if lab.VerdictOf(err) == lab.Fail && c.called.Sub(end) > margin {
+		return &lab.InconclusiveError{What: "it stopped holding during a try that outlasted that time: " + err.Error()}
+	}
+	return err
 }

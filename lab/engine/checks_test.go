@@ -69,3 +69,37 @@ func TestTimeLimitsHold(t *testing.T) {
 		})
 	}
 }
+
+// glancingCheck looks at once, and then waits, as for the status of a silent member.
+type glancingCheck struct {
+	holdsUntil time.Time
+	waits      time.Duration
+}
+
+func (*glancingCheck) Doc() string { return "looks, and then waits" }
+
+func (c *glancingCheck) Holds(context.Context, *lab.Env) error {
+	defer time.Sleep(c.waits)
+	if time.Now().After(c.holdsUntil) {
+		return lab.Failf("no longer")
+	}
+	return nil
+}
+
+func TestForNeedsALookAtItsEnd(t *testing.T) {
+	for name, c := range map[string]struct {
+		holds, waits time.Duration
+		want         lab.Verdict
+	}{
+		"it holds throughout":            {holds: time.Hour, waits: time.Second, want: lab.Pass},
+		"it ends during the only try":    {holds: time.Second / 2, waits: time.Second, want: lab.Fail},
+		"that try outlasts `for` by far": {holds: time.Second / 2, waits: 5 * time.Second, want: lab.Inconclusive},
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			check := &glancingCheck{holdsUntil: time.Now().Add(c.holds), waits: c.waits}
+			if err := runSingleStep(t, lab.Step{Kind: "check", Args: check, For: time.Second}); lab.VerdictOf(err) != c.want {
+				t.Errorf("%s: got %v, want %s", name, err, c.want)
+			}
+		})
+	}
+}
