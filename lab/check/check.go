@@ -14,6 +14,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 
 	"github.com/etcdrill/etcdrill/lab"
 )
@@ -25,9 +26,12 @@ const ProbeKey = "etcdrill/probe"
 func lookAtCluster(ctx context.Context, e *lab.Env) ([]lab.Status, error) {
 	statuses := lookInTime(ctx, e)
 	for _, s := range statuses {
-		if s.Up {
+		if s.Up && !s.Absent {
 			return statuses, nil
 		}
+	}
+	if slices.ContainsFunc(statuses, func(s lab.Status) bool { return s.Up }) {
+		return nil, errors.New("could not look: only removed members answer")
 	}
 	why := "the lab has none"
 	for _, s := range statuses {

@@ -2,7 +2,6 @@ package check
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"path"
 
@@ -27,13 +26,11 @@ func (f *File) Holds(ctx context.Context, e *lab.Env) error {
 	}
 	want, _ := parseYesNo(f.There)
 	for _, m := range nodes {
-		_, err := m.Host.Run(ctx, lab.Cmd{Argv: []string{"test", "-e", path.Join(m.Host.Dir(), f.Path)}})
-		var exit *lab.ExitError
-		gone := errors.As(err, &exit) && exit.Code == 1
-		if err != nil && !gone {
+		isThere, err := etcd.Exists(ctx, m, path.Join(m.Host.Dir(), f.Path))
+		if err != nil {
 			return fmt.Errorf("could not look: %w", err)
 		}
-		if gone == want {
+		if isThere != want {
 			exists := map[bool]string{true: "there", false: "not there"}
 			return &lab.Failure{What: f.Path + " on " + m.Name, Want: exists[want], Got: exists[!want]}
 		}

@@ -103,6 +103,10 @@ func listLabScenes() []scene {
 		{step: "user may=nothing", key: "name", holds: "ann", fails: "anne", says: `no user "anne"`, isError: true},
 		{step: "user name=ann may=read", key: "key", holds: "color", fails: "shape", says: "got nothing"},
 		{step: "user name=ann key=color", key: "may", holds: "read", fails: "write", says: "got read"},
+		{step: "user name=ann key=empty", key: "may", holds: "write", fails: "nothing", says: "got write"},
+		{step: "user name=ann key=missing", key: "may", holds: "write", fails: "nothing", says: "got write"},
+		{step: "value key=empty", key: "version", holds: "1", fails: "2", says: "got version 1"}, // Trying to write changes nothing.
+		{step: "value key=missing", key: "absent", holds: "true", fails: "false", says: "got nothing"},
 		{step: "user name=ann key=color may=read", key: "password", holds: "one", fails: "two", says: "got nothing"},
 		{step: "user name=ann may=nothing", key: "says", holds: "permission denied", fails: "authentication failed", says: "refusal of"},
 	}}, {name: "no quorum", setUp: func(t *testing.T, s *stage) { s.signal(t, s.Nodes[1], "KILL") }, pairs: []pair{
@@ -182,7 +186,8 @@ func spoilSecondHost(t *testing.T, s *stage) {
 func enableAuth(t *testing.T, s *stage) {
 	s.do(t, &action.Etcdctl{}, "through=m1", "args=user,add,ann,--interactive=false", "password=one")
 	for _, args := range []string{"user,add,root,--no-password", "user,grant-role,root,root", "role,add,r",
-		"role,grant-permission,r,read,color", "user,grant-role,ann,r", "auth,enable"} {
+		"role,grant-permission,r,read,color", "role,grant-permission,r,write,empty", "role,grant-permission,r,write,missing",
+		"user,grant-role,ann,r", "auth,enable"} {
 		s.do(t, &action.Etcdctl{}, "through=m1", "args="+args)
 	}
 }

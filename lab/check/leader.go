@@ -1,11 +1,14 @@
 package check
 
 import (
+	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"strings"
 
 	"github.com/etcdrill/etcdrill/lab"
+	"github.com/etcdrill/etcdrill/lab/etcd"
 )
 
 // Leader asks about the leader: one that a quorum follows.
@@ -15,7 +18,7 @@ type Leader struct {
 	Changed bool         `doc:"the leader must have changed since before the last fault"`
 	Same    bool         `doc:"the leader must be the same as before the last fault"`
 	Is      lab.Selector `zero:"no" doc:"this member must be the leader"`
-	None    bool         `doc:"no member may report a leader"`
+	None    bool         `doc:"no voting member may report a leader"`
 }
 
 func (l *Leader) Valid() error {
@@ -47,16 +50,11 @@ func (l *Leader) Holds(ctx context.Context, e *lab.Env) error {
 		return err
 	}
 	if l.wantsNone() {
-		for _, s := range now {
-			if s.Up && s.Leader != "" {
-				return &lab.Failure{What: "leader", Want: "none", Got: s.Name + " says " + findName(now, s.Leader)}
-			}
-		}
-		return nil
+		return verifyNoLeader(now)
 	}
 	is, ok := findFollowedLeader(now)
 	if !ok {
-		return &lab.Failure{What: "leader that a quorum follows", Want: "one", Got: "none"}
+		return cmp.Or[error](requireAccess(now, "who leads"), &lab.Failure{What: "leader that a quorum follows", Want: "one", Got: "none"})
 	}
 	if l.wantsChanged() || l.wantsSame() {
 		then, err := statusesBefore(e)
@@ -80,6 +78,24 @@ func (l *Leader) Holds(ctx context.Context, e *lab.Env) error {
 		return compareValues("leader", l.Is.Names[0], is.Name)
 	}
 	return lab.KeyErrorf("{is}: %s: expected one member", l.Is)
+}
+
+// verifyNoLeader asks only voters, because a learner names its last leader forever.
+func verifyNoLeader(now []lab.Status) error {
+	voters := 0
+	for _, s := range now {
+		if !s.Up || s.Role == "learner" {
+			continue
+		}
+		if s.Leader != "" {
+			return &lab.Failure{What: "leader", Want: "none", Got: s.Name + " says " + findName(now, s.Leader)}
+		}
+		voters++
+	}
+	if voters == 0 {
+		return errors.New("could not tell whether there is a leader: no voting member answers")
+	}
+	return requireAccess(now, "whether there is a leader")
 }
 
 // findName finds the node of a member id.
@@ -122,9 +138,15 @@ func (t *Term) Holds(ctx context.Context, e *lab.Env) error {
 		return err
 	}
 	was, is := findHighestTerm(then), findHighestTerm(now)
-	switch by := uint64(max(t.By, 1)); {
+	by := uint64(max(t.By, 1))
+	unwitnessed := requireWitness(now, "whether a leader was elected")
+	switch {
 	case was == 0:
 		return fmt.Errorf("no member had reported its term right before the last break")
+	case etcd.ClusterID(then) != etcd.ClusterID(now):
+		return errors.New("could not compare the terms: the cluster has another ID than before the last fault, so its terms began again")
+	case is < was+by && unwitnessed != nil:
+		return unwitnessed
 	case t.wantsSame() && is != was:
 		return &lab.Failure{What: "term of the last applied entry", Want: fmt.Sprintf("%d as before", was), Got: fmt.Sprint(is)}
 	case !t.wantsSame() && is < was+by:

@@ -1,7 +1,6 @@
 package check
 
 import (
-	"bytes"
 	"context"
 	"errors"
 	"path"
@@ -15,7 +14,7 @@ import (
 )
 
 // LeasedKeys checks the keys that applications kept alive before the last fault. One that has gone with its lease must be back.
-// A new leased key under the same parent counts, because locks and elections name their keys after the lease.
+// A new leased key under the same parent stands for one of them, because locks and elections name their keys after the lease.
 type LeasedKeys struct {
 	Deleted  bool `doc:"the keys were deleted, so they must come back even if their lease lives"`
 	Optional bool `json:",omitempty" doc:"also pass if the applications kept no leased key alive before the fault"`
@@ -67,23 +66,43 @@ func (c *LeasedKeys) findLost(ctx context.Context, cli *clientv3.Client, before 
 		return nil, c.judgeNoLease()
 	}
 
+	isBack := map[string]bool{}
+	for _, kv := range newer.Kvs {
+		isBack[string(kv.Key)] = kv.Lease != 0
+	}
+	successors := countNewKeys(then.Kvs, newer.Kvs, before)
 	for _, old := range then.Kvs {
-		replaces := func(kv *mvccpb.KeyValue) bool {
-			isSibling := kv.CreateRevision > before && path.Dir(string(kv.Key)) == path.Dir(string(old.Key))
-			return kv.Lease != 0 && (isSibling || bytes.Equal(kv.Key, old.Key))
-		}
-		if !slices.Contains(keptAlive, old.Lease) || slices.ContainsFunc(newer.Kvs, replaces) {
+		if !slices.Contains(keptAlive, old.Lease) || isBack[string(old.Key)] {
 			continue
 		}
 		lease, err := cli.TimeToLive(ctx, clientv3.LeaseID(old.Lease))
 		if err != nil {
 			return nil, err
 		}
-		if lease.TTL < 0 || c.Deleted {
+		switch parent := path.Dir(string(old.Key)); {
+		case lease.TTL >= 0 && !c.Deleted:
+		case successors[parent] > 0:
+			successors[parent]--
+		default:
 			lost = append(lost, lab.ShowKey(string(old.Key)))
 		}
 	}
 	return lost, nil
+}
+
+// countNewKeys counts, for each parent, the leased keys that were created after a revision and have a new name.
+func countNewKeys(then, now []*mvccpb.KeyValue, revision int64) map[string]int {
+	existed := map[string]bool{}
+	for _, kv := range then {
+		existed[string(kv.Key)] = true
+	}
+	counts := map[string]int{}
+	for _, kv := range now {
+		if kv.Lease != 0 && kv.CreateRevision > revision && !existed[string(kv.Key)] {
+			counts[path.Dir(string(kv.Key))]++
+		}
+	}
+	return counts
 }
 
 func (c *LeasedKeys) judgeNoLease() error {

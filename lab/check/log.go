@@ -11,6 +11,23 @@ import (
 // shortestRunID tells the ID of a run, which has the drill's name and a time, from the name of a kept lab, which may be any word.
 const shortestRunID = 16
 
+// startLine finds what etcd, in JSON or console format, and the programs of Kubernetes log first after each start.
+// etcd 3.4 lacks that line, so the second group is its first one. Later versions log both.
+var startLine = regexp.MustCompile(`((?:"msg":"|\t)Running: ["\t]|\] Version: v[0-9])|((?:"msg":"|\t)configuring peer listeners)`)
+
+// findStarts returns where each run of a process begins in its log.
+func findStarts(log []byte) (starts []int) {
+	followsFirstLine := false
+	for _, match := range startLine.FindAllSubmatchIndex(log, -1) {
+		isFirstLine := match[2] >= 0
+		if isFirstLine || !followsFirstLine {
+			starts = append(starts, match[0])
+		}
+		followsFirstLine = isFirstLine
+	}
+	return starts
+}
+
 // hideLabNames removes the lab's name and directories from a log, because they contain the name of the drill.
 // The directories stay if the pattern names one of them.
 func hideLabNames(c *lab.Cluster, m *lab.Node, pattern string, log []byte) []byte {

@@ -3,6 +3,7 @@ package check
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 	"strings"
@@ -15,13 +16,13 @@ import (
 // Members asks about all members together.
 type Members struct {
 	lab.Zeros
-	Healthy  int    `default:"-1" doc:"number of members that follow a leader and answer a read; one under a NOSPACE alarm counts"`
+	Healthy  int    `default:"-1" doc:"number of members that follow a leader and answer a linearizable read, for a learner that of /health; one under a NOSPACE alarm counts"`
 	Voters   int    `default:"-1" zero:"no" doc:"number of voting members in the list"`
 	Learners int    `default:"-1" doc:"number of learners in the list"`
 	Listed   int    `default:"-1" zero:"no" doc:"number of members in the list"`
-	Equal    string `oneof:"hash" zero:"no" doc:"hash: all must have the same data (revision and HashKV at the same log position)"`
+	Equal    string `oneof:"hash" zero:"no" doc:"hash: all must have the same data (revision and HashKV at the same log position; for a learner, its keys)"`
 	Differ   string `oneof:"hash" zero:"no" doc:"hash: their data must differ (revision or HashKV at the same log position)"`
-	Cluster  string `oneof:"same other" zero:"no" doc:"cluster ID compared with the one before the last fault: same or other"`
+	Cluster  string `oneof:"same other" zero:"no" doc:"cluster ID of the responding members, compared with the one before the last fault: same or other"`
 }
 
 func (m *Members) Valid() error {
@@ -112,6 +113,9 @@ func (m *Members) Holds(ctx context.Context, e *lab.Env) error {
 				return &lab.Failure{What: "cluster id of " + s.Name, Want: "another one than before", Got: s.Cluster}
 			}
 		}
+		if m.Healthy < 0 {
+			remarkOnSilent(e, now)
+		}
 	}
 	if m.Equal == "" && m.Differ == "" {
 		return nil
@@ -119,9 +123,19 @@ func (m *Members) Holds(ctx context.Context, e *lab.Env) error {
 	if len(down) > 0 && m.Healthy < 0 {
 		return fmt.Errorf("could not compare: %s; if that is expected, say how many members should be healthy", strings.Join(down, "; "))
 	}
+	return m.compareData(ctx, e, up)
+}
+
+func (m *Members) compareData(ctx context.Context, e *lab.Env, up []*lab.Node) error {
 	bound, cancel := context.WithTimeout(ctx, etcd.CompareTimeout(e.Cluster, compareLimit, len(up))) // then look at all members again
 	defer cancel()
 	hashes, err := etcd.Hashes(bound, e.Cluster, up...)
+	learners := slices.DeleteFunc(slices.Clone(up), func(node *lab.Node) bool {
+		return slices.ContainsFunc(hashes, func(h etcd.Hash) bool { return h.Node == node })
+	})
+	if err == nil && len(learners) > 0 && etcd.Equal(hashes) {
+		hashes, err = hashLearners(bound, e, hashes[0], learners)
+	}
 	if err != nil {
 		return fmt.Errorf("could not tell: %w", err)
 	}
@@ -152,7 +166,7 @@ const compareLimit = 10 * time.Second
 // countHealthy counts the healthy members, and describes the others.
 func (m *Members) countHealthy(ctx context.Context, e *lab.Env, now []lab.Status) (int, []string, error) {
 	n := 0
-	var voting []*lab.Node
+	var voting, learners []*lab.Node
 	var sick []string
 	for i, s := range now {
 		switch {
@@ -160,7 +174,7 @@ func (m *Members) countHealthy(ctx context.Context, e *lab.Env, now []lab.Status
 		case s.Leader == "":
 			sick = append(sick, s.Name+" knows no leader")
 		case s.Role == "learner":
-			n++ // a learner never serves linearizable reads
+			learners = append(learners, e.Nodes[i])
 		default:
 			voting = append(voting, e.Nodes[i])
 		}
@@ -168,7 +182,11 @@ func (m *Members) countHealthy(ctx context.Context, e *lab.Env, now []lab.Status
 	free, stop := allowSilence(ctx, e, true) // a member counts as sick only after the full patience
 	defer stop()
 	end, limited := ctx.Deadline()
-	for _, p := range askAll(free, e, inside, voting, readLinearizable) {
+	answers := askAll(free, e, inside, voting, readLinearizable)
+	for _, learner := range learners {
+		answers = append(answers, askLearner(free, e, learner))
+	}
+	for _, p := range answers {
 		switch p.answer {
 		case accepted:
 			if limited && p.ended.After(end) {
@@ -206,30 +224,63 @@ func (r *Revision) Holds(ctx context.Context, e *lab.Env) error {
 	if err != nil {
 		return err
 	}
-	var first *lab.Status
-	differ := false
-	for i, s := range now {
+	lowest, _ := findRevisionRange(now)
+	if lowest.Revision < r.AtLeast {
+		return &lab.Failure{What: "revision of " + lowest.Name, Want: fmt.Sprintf("at least %d", r.AtLeast), Got: fmt.Sprint(lowest.Revision)}
+	}
+	remarkOnSilent(e, now)
+	if !r.Equal && !r.HasZero("equal") {
+		return nil
+	}
+	return r.compare(ctx, e, now)
+}
+
+func (r *Revision) compare(ctx context.Context, e *lab.Env, now []lab.Status) error {
+	silent := listSilent(now)
+	if len(silent) > 0 && len(listMembers(e.Cluster, now)) == len(silent)+1 {
+		return fmt.Errorf("could not compare the revisions: only one member answers, and not %s", strings.Join(silent, ", "))
+	}
+	lowest, highest := findRevisionRange(now)
+	if lowest.Revision != highest.Revision {
+		// Members don't answer at the same moment. One is only behind if it still lacks what another had earlier.
+		earlier := highest.Revision
+		if isOverdue(ctx) {
+			return fmt.Errorf("%s is at revision %d and %s at %d, with no time left to look again",
+				lowest.Name, lowest.Revision, highest.Name, highest.Revision)
+		}
+		again := look(ctx, e)
+		if !slices.Equal(silent, listSilent(again)) {
+			return errors.New("could not compare the revisions: a member has started or stopped answering")
+		}
+		lowest, highest = findRevisionRange(again)
+		if lowest.Revision != highest.Revision && lowest.Revision >= earlier {
+			return &lab.InconclusiveError{What: "the revisions can't be compared while clients write: use `check: members` with `equal: hash`"}
+		}
+	}
+	switch isEqual := lowest.Revision == highest.Revision; {
+	case isEqual == r.Equal:
+		return nil
+	case isEqual:
+		return &lab.Failure{What: "revisions", Want: "different ones", Got: fmt.Sprintf("%d on all that answer", lowest.Revision)}
+	}
+	want := fmt.Sprintf("%d as %s", highest.Revision, highest.Name)
+	return &lab.Failure{What: "revision of " + lowest.Name, Want: want, Got: fmt.Sprint(lowest.Revision)}
+}
+
+// findRevisionRange returns the responding members with the lowest and the highest revision.
+func findRevisionRange(look []lab.Status) (lowest, highest lab.Status) {
+	for _, s := range look {
 		if !s.Up || s.Absent {
 			continue
 		}
-		if r.AtLeast > 0 && s.Revision < r.AtLeast {
-			return &lab.Failure{What: "revision of " + s.Name, Want: fmt.Sprintf("at least %d", r.AtLeast), Got: fmt.Sprint(s.Revision)}
+		if !lowest.Up || s.Revision < lowest.Revision {
+			lowest = s
 		}
-		if first == nil {
-			first = &now[i]
+		if !highest.Up || s.Revision > highest.Revision {
+			highest = s
 		}
-		if r.Equal && s.Revision != first.Revision {
-			return &lab.Failure{What: "revision of " + s.Name, Want: fmt.Sprintf("%d as %s", first.Revision, first.Name), Got: fmt.Sprint(s.Revision)}
-		}
-		differ = differ || s.Revision != first.Revision
 	}
-	switch {
-	case first == nil:
-		return fmt.Errorf("could not look: only removed members answer")
-	case r.HasZero("equal") && !differ:
-		return &lab.Failure{What: "revisions", Want: "different ones", Got: fmt.Sprintf("%d on all that answer", first.Revision)}
-	}
-	return nil
+	return lowest, highest
 }
 
 // Lag asks how far a member is behind the leader.
@@ -255,6 +306,24 @@ func (l *Lag) Holds(ctx context.Context, e *lab.Env) error {
 		if behind > l.Max {
 			return &lab.Failure{What: m.Name + " behind the leader", Want: fmt.Sprintf("at most %d entries", l.Max), Got: fmt.Sprint(behind)}
 		}
+		if err := requireSameLog(now, m.Name); err != nil {
+			return fmt.Errorf("could not tell how far %s is behind: %w", m.Name, err)
+		}
+	}
+	return nil
+}
+
+// requireSameLog returns an error unless a member's index can be compared with that of the present leader.
+func requireSameLog(now []lab.Status, name string) error {
+	member, _ := lab.FindStatus(now, name)
+	leader, isFollowed := findFollowedLeader(now)
+	switch {
+	case !isFollowed:
+		return fmt.Errorf("no quorum confirms that %s still leads", leader.Name)
+	case member.Absent, member.Cluster != leader.Cluster:
+		return fmt.Errorf("it is not a member of the cluster that %s leads", leader.Name)
+	case member.Leader != leader.ID && member.Applied > leader.Index:
+		return fmt.Errorf("it is ahead of %s and does not follow it, so it has another log", leader.Name)
 	}
 	return nil
 }
@@ -285,30 +354,45 @@ func (a *Alarms) Holds(ctx context.Context, e *lab.Env) error {
 }
 
 func (a *Alarms) judge(now []lab.Status) error {
+	_, isLed := findFollowedLeader(now)
 	var got []string
 	found := false
 	for _, s := range now {
+		if s.Absent {
+			continue
+		}
+		// A member that is cut off keeps showing an alarm that the cluster has disarmed. A learner doesn't notice that it is.
+		mayBeStale := isLed && (s.Leader == "" || s.Role == "learner")
 		for _, alarm := range s.Alarms {
-			got = append(got, alarm+" at "+s.Name)
-			found = found || strings.EqualFold(alarm, a.Is)
+			text := alarm + " at " + s.Name
+			if mayBeStale {
+				text += ", which may not have heard from the leader"
+			}
+			got = append(got, text)
+			found = found || !mayBeStale && (a.Is == "" || strings.EqualFold(alarm, a.Is))
 		}
 	}
 	switch {
 	case a.None && len(got) > 0:
 		return &lab.Failure{What: "alarms", Want: "none", Got: strings.Join(got, ", ")}
-	case a.Is != "" && !found:
-		return &lab.Failure{What: "alarms", Want: strings.ToUpper(a.Is), Got: cmp.Or(strings.Join(got, ", "), "none")}
-	case a.HasZero("none") && len(got) == 0:
-		return &lab.Failure{What: "alarms", Want: "at least one", Got: "none"}
-	case a.None:
-		// A follower hears of an alarm after the leader.
-		for _, s := range now {
-			if !s.Up && s.ID != "" && slices.ContainsFunc(now, func(o lab.Status) bool { return o.Up && o.Leader == s.ID }) {
-				return fmt.Errorf("could not tell whether there is an alarm: the leader %s does not answer: %s", s.Name, s.Error)
-			}
+	case found:
+		return nil
+	}
+	if err := requireAlarmWitness(now); err != nil || a.None {
+		return err
+	}
+	return &lab.Failure{What: "alarms", Want: cmp.Or(strings.ToUpper(a.Is), "at least one"), Got: cmp.Or(strings.Join(got, ", "), "none")}
+}
+
+// requireAlarmWitness returns an error if only silent members may know of an alarm. A follower hears of one after the leader.
+func requireAlarmWitness(now []lab.Status) error {
+	for _, s := range now {
+		isNamedLeader := func(o lab.Status) bool { return o.Up && o.Role != "learner" && o.Leader == s.ID }
+		if !s.Up && s.ID != "" && slices.ContainsFunc(now, isNamedLeader) {
+			return fmt.Errorf("could not tell whether there is an alarm: the leader %s does not answer: %s", s.Name, s.Error)
 		}
 	}
-	return nil
+	return requireWitness(now, "whether there is an alarm")
 }
 
 // Listing asks what the member list says of one node.
@@ -318,7 +402,7 @@ type Listing struct {
 	Started      string       `oneof:"true false" zero:"no" doc:"whether it has started: true or false"`
 	Learner      string       `oneof:"true false" zero:"no" doc:"whether it is a learner: true or false"`
 	Absent       bool         `doc:"it must not be listed"`
-	Serializable bool         `doc:"ask each member directly, without a quorum"`
+	Serializable bool         `doc:"ask each responding voter for its own list, without a quorum"`
 	Refused      bool         `doc:"no member may return a list"`
 	Same         bool         `doc:"it must have the same ID as before the last fault; false: another one"`
 }
@@ -344,7 +428,20 @@ func (l *Listing) Holds(ctx context.Context, e *lab.Env) error {
 	if err != nil {
 		return fmt.Errorf("could not look: %w", err)
 	}
-	list, err := etcd.Members(ctx, e.Cluster, l.Serializable, up...)
+	if !l.Serializable {
+		return l.judge(ctx, e, nodes, up...)
+	}
+	for _, voter := range up {
+		if err := l.judge(ctx, e, nodes, voter); err != nil {
+			return fmt.Errorf("according to %s: %w", voter.Name, err)
+		}
+	}
+	return nil
+}
+
+// judge compares nodes with the list of the first member that returns one.
+func (l *Listing) judge(ctx context.Context, e *lab.Env, nodes []*lab.Node, through ...*lab.Node) error {
+	list, err := etcd.Members(ctx, e.Cluster, l.Serializable, through...)
 	if err != nil {
 		return fmt.Errorf("could not look: %w", err)
 	}

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"context"
 	"fmt"
+	"net/http"
 	"regexp"
 	"strconv"
 	"strings"
@@ -40,12 +41,15 @@ func (h *Health) Holds(ctx context.Context, e *lab.Env) error {
 		if err != nil {
 			return fmt.Errorf("could not look: %w", err)
 		}
-		body = strings.TrimSpace(body)
+		if code == http.StatusNotFound && h.Status != code && p.Name == lab.ProgramEtcd {
+			return fmt.Errorf("could not look: %s has no /%s, which came with etcd 3.4.29 and 3.5.11: use `path: health`", p, h.Path)
+		}
+		summary := etcd.SummarizeHealth(body)
 		if want != 0 && code != want {
-			return &lab.Failure{What: fmt.Sprintf("/%s of %s", h.Path, p), Want: fmt.Sprint(want), Got: fmt.Sprintf("%d: %s", code, body)}
+			return &lab.Failure{What: fmt.Sprintf("/%s of %s", h.Path, p), Want: fmt.Sprint(want), Got: fmt.Sprintf("%d: %s", code, summary)}
 		}
 		if !strings.Contains(body, h.Says) {
-			return &lab.Failure{What: fmt.Sprintf("/%s of %s", h.Path, p), Want: fmt.Sprintf("%q", h.Says), Got: body}
+			return &lab.Failure{What: fmt.Sprintf("/%s of %s", h.Path, p), Want: fmt.Sprintf("%q", h.Says), Got: summary}
 		}
 	}
 	if want == 200 {
@@ -93,9 +97,6 @@ func (*Process) Doc() string { return "Examine a member's process and its log" }
 // tail is how much of a log is looked at.
 const tail = 4 << 20
 
-// began finds what etcd and the programs of Kubernetes print first after each start.
-var began = regexp.MustCompile(`"msg":"Running: "|\] Version: v[0-9]`)
-
 func (p *Process) Holds(ctx context.Context, e *lab.Env) error {
 	ps, err := etcd.SelectProcesses(e.Cluster, p.Member, p.Process)
 	if err != nil {
@@ -132,25 +133,50 @@ func (p *Process) Holds(ctx context.Context, e *lab.Env) error {
 		if p.Log == "" && p.Starts == 0 {
 			continue
 		}
-		log, err := one.Log(ctx, tail)
-		if err != nil {
-			return fmt.Errorf("could not look: %w", err)
-		}
-		starts := began.FindAllIndex(log, -1)
-		if p.Starts > 0 && len(log) >= tail && len(starts) <= p.Starts {
-			return fmt.Errorf("could not count the starts of %s: its log is longer than %s", one, lab.Bytes(tail))
-		}
-		if p.Starts > 0 && len(starts) != p.Starts {
-			return &lab.Failure{What: "starts of " + one.String(), Want: strconv.Itoa(p.Starts), Got: strconv.Itoa(len(starts))}
-		}
-		if len(starts) > 0 && !p.Ever {
-			log = log[starts[len(starts)-1][0]:]
-		}
-		if p.Log != "" && !matchesLog(p.Log, hideLabNames(e.Cluster, one.Node, p.Log, log)) {
-			return &lab.Failure{What: "log of " + one.String(), Want: p.Log, Got: fmt.Sprintf("no such line, %s", lastLine(log))}
+		if err := p.judgeLog(ctx, e, one, st.Running); err != nil {
+			return err
 		}
 	}
 	return nil
+}
+
+func (p *Process) judgeLog(ctx context.Context, e *lab.Env, one *lab.Process, isRunning bool) error {
+	log, err := one.Log(ctx, tail)
+	if err != nil {
+		return fmt.Errorf("could not look: %w", err)
+	}
+	isCut := len(log) >= tail
+	starts := findStarts(log)
+	switch {
+	case p.Starts == 0:
+	case isCut && len(starts) <= p.Starts:
+		return fmt.Errorf("could not count the starts of %s: its log is longer than %s", one, lab.Bytes(tail))
+	case len(starts) == 0 && len(log) > 0:
+		return fmt.Errorf("could not count the starts of %s: its log shows none, as with a log-level above info", one)
+	case len(starts) != p.Starts:
+		return &lab.Failure{What: "starts of " + one.String(), Want: strconv.Itoa(p.Starts), Got: strconv.Itoa(len(starts))}
+	}
+	if p.Log == "" {
+		return nil
+	}
+
+	if len(starts) > 0 && !p.Ever {
+		log = log[starts[len(starts)-1]:]
+		isCut = false
+	}
+	isFound := matchesLog(p.Log, hideLabNames(e.Cluster, one.Node, p.Log, log))
+	// An etcd that has ended may have done so before it logged its start.
+	mayBeOlder := isRunning && len(starts) == 0 && !p.Ever && !isCut && one.Name == lab.ProgramEtcd
+	switch {
+	case isFound && mayBeOlder:
+		return fmt.Errorf("could not tell whether %s has logged that since its last start, because its log shows no start: "+
+			"use log-level info, or `ever: true`", one)
+	case isFound:
+		return nil
+	case isCut:
+		return fmt.Errorf("could not search the whole log of %s: the last %s have no line that matches %s", one, lab.Bytes(tail), p.Log)
+	}
+	return &lab.Failure{What: "log of " + one.String(), Want: p.Log, Got: fmt.Sprintf("no such line, %s", lastLine(log))}
 }
 
 func describeProcess(st lab.ServiceState) string {

@@ -137,7 +137,7 @@ func TestQuorumStory(t *testing.T) {
 					b.holds(t, &check.Reads{}, "accepted=true", "serializable=true")
 					b.holds(t, &check.Value{}, "key=Gabon", "is=Bona nit", "serializable=true")
 					b.holds(t, &check.Health{}, "member=up", "path=livez")
-					b.holds(t, &check.Alarms{}, "none=true")
+					b.unsure(t, "could not tell whether there is an alarm", &check.Alarms{}, "none=true")
 				},
 				"ready": func(t *testing.T) {
 					b.holds(t, &check.Health{}, "member=up", "status=503", "says=[-]linearizable_read")

@@ -13,13 +13,13 @@ const etcdTimeout = 5 * time.Second
 
 // askForRefusal sends a request that no member may accept. An election or a slow cluster also leaves it without an
 // answer, so members get new requests unless their status explains the silence.
-func askForRefusal(ctx context.Context, e *lab.Env, to way, nodes []*lab.Node, send sender) []probe {
+func (r *request) askForRefusal(ctx context.Context, e *lab.Env, nodes []*lab.Node) []probe {
 	ctx, stop := allowSilence(ctx, e, true)
 	defer stop()
 	began := time.Now()
-	first := send
+	first := r.send
 	if e.For > 0 {
-		first = resending(e, send)
+		first = resending(e, r.send)
 	}
 
 	answers := make([]probe, len(nodes))
@@ -28,7 +28,7 @@ func askForRefusal(ctx context.Context, e *lab.Env, to way, nodes []*lab.Node, s
 	ask := func(i int, limit time.Duration, send sender) {
 		bound, cancel := context.WithTimeout(open, limit)
 		defer cancel()
-		if answers[i] = askUntilDeadline(bound, e, to, nodes[i], send); answers[i].answer == accepted {
+		if answers[i] = askUntilDeadline(bound, e, r.way, nodes[i], send); answers[i].answer == accepted {
 			time.AfterFunc(resendInterval, finish) // The failure should also name the others that accept it.
 		}
 	}
@@ -42,8 +42,8 @@ func askForRefusal(ctx context.Context, e *lab.Env, to way, nodes []*lab.Node, s
 
 	now := look(ctx, e)
 	_ = lab.Each(nodes, func(i int, m *lab.Node) error {
-		if limit := findSilenceLimit(e, now, m.Name); limit > 0 && answers[i].answer == silent {
-			ask(i, max(limit, 2*patience(e)-time.Since(began)), resending(e, send))
+		if limit := r.findSilenceLimit(e, now, m.Name); limit > 0 && answers[i].answer == silent {
+			ask(i, max(limit, 2*patience(e)-time.Since(began)), resending(e, r.send))
 		}
 		return nil
 	})
@@ -51,10 +51,12 @@ func askForRefusal(ctx context.Context, e *lab.Env, to way, nodes []*lab.Node, s
 }
 
 // findSilenceLimit returns how much longer a member must stay silent. It is 0 if the member can't serve a request.
-func findSilenceLimit(e *lab.Env, now []lab.Status, name string) time.Duration {
+func (r *request) findSilenceLimit(e *lab.Env, now []lab.Status, name string) time.Duration {
 	member, _ := lab.FindStatus(now, name)
 	leader, isLed := findFollowedLeader(now)
 	switch {
+	case member.Up && r.op.IsSerializable():
+		return etcdTimeout // It needs no leader, so nothing explains its silence.
 	case !member.Up, !isQuorumUp(now):
 		return 0
 	case !isLed:
@@ -80,6 +82,13 @@ func mayHaveMetElection(ctx context.Context, e *lab.Env) bool {
 
 func hasAnswer(answers []probe, a answer) bool {
 	return slices.ContainsFunc(answers, func(p probe) bool { return p.answer == a })
+}
+
+// remarkOnLogin says so if a request was refused only for etcdrill's login, because other users may still be served.
+func remarkOnLogin(e *lab.Env, answers []probe) {
+	if slices.ContainsFunc(answers, func(p probe) bool { return denied(p.err) }) {
+		e.Observation.Remarkf("etcdrill has no permission")
+	}
 }
 
 // remarkOnTimeout says so if a write that counts as refused has only timed out.

@@ -51,6 +51,9 @@ func (r *request) check(ctx context.Context, e *lab.Env, through lab.Selector, w
 	if err != nil {
 		return err
 	}
+	if wantRefused {
+		remarkOnLogin(e, answers)
+	}
 	if wantRefused && r.op.IsPut() {
 		remarkOnTimeout(e, answers)
 	}
@@ -65,7 +68,7 @@ func (r *request) ask(ctx context.Context, e *lab.Env, through lab.Selector, wan
 	var answers []probe
 	switch {
 	case wantRefused:
-		return askForRefusal(ctx, e, r.way, nodes, r.send), nil
+		return r.askForRefusal(ctx, e, nodes), nil
 	case len(through.Names) == 0:
 		answers = r.askAny(ctx, e, nodes)
 	case e.Within > 0:

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"io"
+	"strings"
 	"testing"
 	"time"
 
@@ -226,6 +227,7 @@ func TestAWatchIsJudgedByWhatItHasReceived(t *testing.T) {
 	}
 
 	l.then("nothing has happened").fails("watch name=w silent=false")
+	l.rules.Check("a new watch is silent after a second", strings.Fields(l.call("watch name=w silent=true"))[1], "^ok")
 	l.fails("watch name=w ends=compacted", "goes on")
 	l.passes("watch name=w complete=true")
 	l.fails("watch name=w complete=false")
@@ -239,6 +241,7 @@ func TestAWatchIsJudgedByWhatItHasReceived(t *testing.T) {
 	l.then("an event").passes("watch name=w events=1")
 	l.fails("watch name=w events=2")
 	await(func() bool { return time.Since(watch.Last()) > time.Second })
+	responses <- &pb.WatchResponse{Header: header} // A progress notification is no event.
 	l.then("a second later").passes("watch name=w silent=true")
 	l.fails("watch name=w silent=false")
 	responses <- &pb.WatchResponse{Header: header, Canceled: true, CompactRevision: 9}

@@ -29,7 +29,8 @@ func (q *Quorum) Holds(ctx context.Context, e *lab.Env) error {
 	if err != nil {
 		return err
 	}
-	if q.Lost && !hasAnswer(answers, accepted) {
+	mayHaveOtherCause := q.Lost || hasAnswer(answers, refused) || !hasAnswer(answers, silent)
+	if mayHaveOtherCause && !hasAnswer(answers, accepted) {
 		if err := findOtherCause(look(ctx, e), answers); err != nil {
 			return fmt.Errorf("could not tell whether quorum is lost: %w", err)
 		}
@@ -77,7 +78,7 @@ type Reads struct {
 	lab.Zeros
 	Accepted     bool         `doc:"a member must answer the read (this is the default)"`
 	Refused      bool         `doc:"no member may answer the read, not even after an election"`
-	Serializable bool         `doc:"ask each member directly, without a quorum"`
+	Serializable bool         `doc:"the members that are asked answer by themselves, without a quorum"`
 	Through      lab.Selector `zero:"no" doc:"members to ask (default: any)"`
 }
 
@@ -104,7 +105,7 @@ type Value struct {
 	Absent       bool         `doc:"it must not exist; false: it must exist"`
 	Version      int64        `min:"0" doc:"number of times it has been written since it was created; 0 if it doesn't exist"`
 	Through      lab.Selector `zero:"no" doc:"members to ask (default: one that responds)"`
-	Serializable bool         `doc:"read from each member alone; the result may be stale"`
+	Serializable bool         `doc:"the members that are asked answer by themselves; the result may be stale"`
 
 	// OfCluster says that the key is one of an adopted cluster itself, and not of the drill.
 	OfCluster bool `yaml:"-" json:"-"`
@@ -187,7 +188,7 @@ func (v *Value) Holds(ctx context.Context, e *lab.Env) error {
 		})
 		switch {
 		case p.answer != accepted:
-			unclear = errors.Join(unclear, fmt.Errorf("could not read %s through %s", v.Key, p))
+			unclear = errors.Join(unclear, fmt.Errorf("could not read %s: %s", v.Key, p))
 		case got != want && (wrong == "" || wrong == got):
 			wrong, through = got, append(through, m.Name)
 		}
@@ -203,8 +204,8 @@ type Lease struct {
 	lab.Zeros
 	Name    string        `need:"yes" zero:"no" doc:"name of the lease"`
 	Alive   string        `oneof:"true false" zero:"no" doc:"whether it exists: true or false"`
-	AtLeast time.Duration `yaml:"at-least" doc:"minimum remaining TTL"`
-	AtMost  time.Duration `yaml:"at-most" doc:"maximum remaining TTL"`
+	AtLeast time.Duration `yaml:"at-least" doc:"minimum remaining TTL, which etcd rounds down to whole seconds"`
+	AtMost  time.Duration `yaml:"at-most" doc:"maximum remaining TTL, which etcd rounds down to whole seconds"`
 }
 
 func (l *Lease) Valid() error {
@@ -245,16 +246,22 @@ func (l *Lease) Holds(ctx context.Context, e *lab.Env) error {
 		if err != nil {
 			return err
 		}
-		alive, left = r.TTL >= 0, time.Duration(r.TTL)*time.Second
+		// An overdue lease has a negative TTL too. It and its keys exist until the leader revokes it.
+		alive = r.TTL >= 0 || r.GrantedTTL > 0
+		left = time.Duration(r.TTL) * time.Second
 		return nil
 	})
 	if p.answer != accepted {
 		return fmt.Errorf("could not look at lease %s: %s", l.Name, p)
 	}
 	life := map[bool]string{true: "alive", false: "ended"}
+	isUndecided := func(limit time.Duration) bool { return left < limit && limit < left+time.Second }
 	switch {
 	case alive != wantAlive:
 		return &lab.Failure{What: "lease " + l.Name, Want: life[wantAlive], Got: life[alive]}
+	case alive && (isUndecided(l.AtLeast) || isUndecided(l.AtMost)):
+		what := fmt.Sprintf("lease %s has between %s and %s left: etcd counts whole seconds", l.Name, left, left+time.Second)
+		return &lab.InconclusiveError{What: what}
 	case alive && l.AtLeast > 0 && left < l.AtLeast:
 		return &lab.Failure{What: "lease " + l.Name, Want: "at least " + l.AtLeast.String() + " left", Got: left.String()}
 	case alive && l.hasMaximum() && left > l.AtMost:

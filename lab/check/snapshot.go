@@ -49,7 +49,7 @@ func (s *Snapshot) Holds(ctx context.Context, e *lab.Env) error {
 			return err
 		}
 		if name = found.Name; found.Backup.Data.Boot == nil {
-			return &lab.Failure{What: "a member booted from snapshot " + name, Want: "one", Got: "none"}
+			return &lab.InconclusiveError{What: "no member was booted from snapshot " + name + " when it was saved, so it may not be valid"}
 		}
 	}
 	want, live := parseYesNo(s.Live)

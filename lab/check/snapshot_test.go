@@ -30,7 +30,7 @@ func TestSnapshotAndFile(t *testing.T) {
 	b.holds(t, &check.Snapshot{}, "snapshot=one", "live=false")
 	b.fails(t, "the first is ~ Gabon", &check.Snapshot{}, "snapshot=one", "live=true")
 	b.do(t, &action.SnapshotSave{}, "no-boot=true", "label=untried")
-	b.fails(t, "want one, got none", &check.Snapshot{}, "snapshot=untried")
+	b.unsure(t, "no member was booted", &check.Snapshot{}, "snapshot=untried")
 	store, err := backup.OpenStore(&lab.Env{Cluster: b.Cluster}, "")
 	if err != nil {
 		t.Fatal(err)

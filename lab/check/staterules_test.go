@@ -129,6 +129,7 @@ func TestStatusesCountOnlyMembersThatAnswer(t *testing.T) {
 		l.passes("members healthy=1", "!Served")
 		l.m2.status = lab.Status{Name: "m2", Up: true, Leader: "1", Role: "learner"}
 		l.m2.Refuse(io.EOF)
+		l.m2.serve("health", "ok")
 		l.m3.status.Absent = true
 		l.m1.Members = []*pb.Member{l.m1.Members[0], {ID: 9, IsLearner: true}}
 		l.then("one voter and a learner").passes("leader")
@@ -180,6 +181,7 @@ func TestProcessesAndFilesAreReadFromTheHost(t *testing.T) {
 			l.fails("process member=m1 " + wish)
 		}
 		l.passes("health member=m1", "Served")
+		l.m1.serve("livez", "503 not found")
 		l.fails("health member=m1 path=livez")
 		l.passes("health member=m1 path=livez says=found", "!Served")
 		l.fails("health member=m1 status=503")

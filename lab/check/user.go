@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"math/rand/v2"
 	"strings"
 	"time"
 
@@ -15,8 +16,7 @@ import (
 )
 
 // User checks the permissions of a user, who logs in with a certificate or a password.
-// It writes nothing: the test write is in a transaction whose condition is never true,
-// and etcd checks permissions first.
+// It writes nothing: see tryWrite.
 type User struct {
 	lab.Zeros
 	Name     string `need:"yes" zero:"no" doc:"user"`
@@ -74,14 +74,13 @@ func (u *User) Holds(ctx context.Context, e *lab.Env) error {
 			_, err := cli.Get(ctx, u.Key)
 			return err
 		}},
-		{"write", func(ctx context.Context, cli *clientv3.Client) error {
-			_, err := cli.Txn(ctx).If(clientv3.Compare(clientv3.CreateRevision(u.Key), "=", -1)).Then(clientv3.OpPut(u.Key, "")).Commit()
-			return err
-		}},
+		{"write", u.tryWrite},
 	} {
 		switch err := try(wish.do); {
 		case err == nil:
 			may[wish.what] = true
+		case errors.Is(err, rpctypes.ErrUserEmpty) && u.Says == "":
+			return fmt.Errorf("could not log in as %s: %s takes no user name from certificates. Give the step a `password`", u.Name, up[0].Name)
 		case denied(err):
 			if errors.Is(err, rpctypes.ErrAuthFailed) {
 				e.Observation.Remarkf("the login failed")
@@ -106,6 +105,17 @@ func (u *User) Holds(ctx context.Context, e *lab.Env) error {
 	}
 	e.Note(up[0].Name, "user %s may do with %s: %s. %s", u.Name, u.Key, got, all)
 	return nil
+}
+
+// tryWrite returns nil if the user may write the key. It names a lease that doesn't exist, which etcd notices after it has checked the
+// permission and before it writes. A transaction that never applies would not do: its condition needs the permission to read.
+func (u *User) tryWrite(ctx context.Context, cli *clientv3.Client) error {
+	noLease := clientv3.LeaseID(rand.Int64() | 1) // 0 would be a write without a lease.
+	_, err := cli.Put(ctx, u.Key, "", clientv3.WithLease(noLease), clientv3.WithIgnoreValue())
+	if errors.Is(err, rpctypes.ErrLeaseNotFound) || errors.Is(err, rpctypes.ErrKeyNotFound) {
+		return nil
+	}
+	return err
 }
 
 // verifyExists guards against a misspelt name, which may do nothing either.

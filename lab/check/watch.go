@@ -70,6 +70,14 @@ func describeWatch(watch *etcd.Watch) string {
 }
 
 func (w *Watch) judge(ctx context.Context, e *lab.Env, watch *etcd.Watch) error {
+	if w.Silent && watch.Ended() == nil && len(watch.Events()) == 0 {
+		// A watch that was just opened needs the rest of the second to show that it is silent.
+		free, stop := allowSilence(ctx, e, true)
+		defer stop()
+		if err := lab.Sleep(free, quiet-time.Since(watch.Last())); err != nil {
+			return err
+		}
+	}
 	ended := watch.Ended()
 	switch {
 	case w.Ends != "" && ended == nil:
@@ -80,7 +88,7 @@ func (w *Watch) judge(ctx context.Context, e *lab.Env, watch *etcd.Watch) error 
 		return &lab.Failure{What: "watch " + w.Name, Want: "silent", Got: "ended: " + ended.Error()}
 	}
 	if since := time.Since(watch.Last()); w.Silent && since < quiet {
-		return &lab.Failure{What: "watch " + w.Name, Want: "silent for " + quiet.String(), Got: "something arrived " + since.Round(time.Millisecond).String() + " ago"}
+		return &lab.Failure{What: "watch " + w.Name, Want: "silent for " + quiet.String(), Got: "an event " + since.Round(time.Millisecond).String() + " ago"}
 	}
 	if n := len(watch.Events()); n < w.Events {
 		return &lab.Failure{What: "watch " + w.Name, Want: fmt.Sprintf("at least %d events", w.Events), Got: fmt.Sprint(n)}

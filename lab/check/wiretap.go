@@ -43,6 +43,7 @@ func (w *Wiretap) Holds(ctx context.Context, e *lab.Env) error {
 	if err != nil {
 		return err
 	}
+	who.Trust = nil // An eavesdropper accepts any certificate, so only the member can refuse.
 	cli, err := etcd.Client(e.Cluster)
 	if err != nil {
 		return err

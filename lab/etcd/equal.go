@@ -124,7 +124,7 @@ func readHashes(ctx context.Context, c *lab.Cluster, nodes []*lab.Node) ([]Hash,
 	}
 	out, err := hashPlaces(ctx, c, places, HashAt)
 	if errors.Is(err, errTightMemory) {
-		return hashPlaces(ctx, c, places, hashKeysAt)
+		return hashPlaces(ctx, c, places, HashKeysAt)
 	}
 	if err != nil {
 		return nil, err

@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"net/http"
 	"strconv"
-	"strings"
 	"time"
 
 	"github.com/etcdrill/etcdrill/lab"
@@ -131,7 +130,7 @@ func Ready(ctx context.Context, e *lab.Env, m *lab.Node) error {
 			return err
 		}
 		if code != http.StatusOK {
-			return fmt.Errorf("%s says %d: %s", page, code, strings.TrimSpace(body))
+			return fmt.Errorf("%s says %d: %s", page, code, SummarizeHealth(body))
 		}
 		for _, s := range e.Look(ctx) {
 			if s.Name == m.Name && !s.Up {

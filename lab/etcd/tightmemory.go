@@ -36,8 +36,8 @@ func checkRoomToHash(ctx context.Context, kv pb.KVClient, m *lab.Node) error {
 	return nil
 }
 
-// hashKeysAt stands in for HashAt. It reads the member's own keys page by page, so it doesn't cover their older values.
-func hashKeysAt(ctx context.Context, c *lab.Cluster, m *lab.Node, revision int64) (Hash, error) {
+// HashKeysAt stands in for HashAt. It reads the member's own keys page by page, so it doesn't cover their older values.
+func HashKeysAt(ctx context.Context, c *lab.Cluster, m *lab.Node, revision int64) (Hash, error) {
 	sum := xxhash.New()
 	add := func(kv *mvccpb.KeyValue) {
 		_, _ = fmt.Fprintln(sum, Sum(kv.Key), Sum(kv.Value), kv.CreateRevision, kv.ModRevision, kv.Version, kv.Lease)

@@ -52,7 +52,7 @@ type Watch struct {
 	progress int64 // etcd said that all events up to this revision have arrived
 	late     error // names the first event that arrived after etcd had said that
 	end      error
-	last     time.Time // when the last thing arrived
+	last     time.Time // when the last event arrived
 }
 
 // WatchKey is the name under which a drill's watch is kept in lab.Held.
@@ -139,7 +139,9 @@ func (w *Watch) read(ch clientv3.WatchChan, created chan struct{}) {
 	defer close(w.done)
 	for r := range ch {
 		w.mu.Lock()
-		w.last = time.Now()
+		if len(r.Events) > 0 {
+			w.last = time.Now()
+		}
 		if r.Created {
 			select {
 			case <-created: // again, after a reconnect
@@ -215,7 +217,7 @@ func (w *Watch) Ended() error {
 	return w.end
 }
 
-// Last is when anything, even only a sign of life, arrived.
+// Last is when the last event arrived, or else when the watch was opened.
 func (w *Watch) Last() time.Time {
 	w.mu.Lock()
 	defer w.mu.Unlock()

@@ -122,7 +122,7 @@ func WaitReady(ctx context.Context, p *lab.Process) error {
 			if code, body, err := p.Get(ctx, path); err != nil {
 				return err
 			} else if code != http.StatusOK {
-				return fmt.Errorf("%s says %d: %s", path, code, strings.TrimSpace(body))
+				return fmt.Errorf("%s says %d: %s", path, code, etcd.SummarizeHealth(body))
 			}
 		}
 		return nil
