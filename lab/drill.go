@@ -174,42 +174,15 @@ type End struct {
 // comparison: "outage.first < 5s", "lost == 0", "linearizable".
 type Expect struct {
 	Text     string  `json:"text"`
-	Term     string  `json:"term"`          // one of ExpectTerms
+	Term     string  `json:"term"`          // one of ListTerms
 	Arg      string  `json:"arg,omitempty"` // what follows the dot
 	Op       string  `json:"op,omitempty"`  // < <= == != >= >
 	Value    float64 `json:"value"`         // seconds for times
 	Standard bool    `json:"standard,omitempty"`
-}
 
-// ExpectTerm describes a term of `expect`.
-type ExpectTerm struct {
-	Doc  string
-	Unit string // "s" time, "n" number, "B" size, "%" share, "" a term alone
-	Arg  string // what follows a dot; "fault" may also be a named step, or be left out
-}
-
-// ExpectTerms is the whole language of `expect`.
-var ExpectTerms = map[string]ExpectTerm{
-	"outage": {"longest time without an accepted write; with .NAME, only during that fault or step; " +
-		"with .PROBE or .PROBE.NAME, longest time in which that probe held nowhere", "s", "fault"},
-	"overlap":      {"with .PROBE or .PROBE.NAME: longest time in which that probe held for two targets at once", "s", "probe"},
-	"exits":        {"how often applications exited on their own; with .APP, that one. Without this term, an exit fails the drill at once", "n", "app"},
-	"read-outage":  {"longest time without an answered linearizable read; with .NAME, only during that fault or step", "s", "fault"},
-	"lost":         {"acknowledged writes that are missing at the end", "n", ""},
-	"undone":       {"acknowledged writes that a restore removed on purpose; 0 unless the drill says otherwise", "n", ""},
-	"rto":          {"time to recover: from a fault until writes were back for good, or until `check: recovered` found health", "s", ""},
-	"rpo":          {"data lost: how far back in time a fault or its repair took the data", "s", ""},
-	"resurrected":  {"keys that exist although their deletion was acknowledged", "n", ""},
-	"unknown":      {"writes without an answer, whose outcome is unknown, including those of the probe", "n", ""},
-	"acked":        {"acknowledged writes, including those of the probe", "n", ""},
-	"elections":    {"leaders elected after the first one; with .NAME, during that fault or step", "n", "fault"},
-	"failed":       {"share of requests that were refused or timed out, such as 1%; with .NAME, during that fault or step", "%", "fault"},
-	"memory":       {"highest resident memory of any member, such as 2GiB; with .NAME, during that fault or step", "B", "fault"},
-	"latency":      {"how long a new write took; needs a percentile such as .p50, .p99.9 or .max, which .NAME may follow", "s", "percentile"},
-	"read-latency": {"the same for linearizable reads", "s", "percentile"},
-	"linearizable": {"client responses are linearizable, key by key", "", ""},
-	"revisions":    {"revisions never went backwards for a client", "", ""},
-	"watch":        {"every watcher got every event once and in order, or an error", "", ""},
+	// A limit such as "2x before" has a factor and the name of a period instead of a Value.
+	Factor    float64 `json:"factor,omitempty"`
+	Reference string  `json:"reference,omitempty"`
 }
 
 // Needs lists the abilities that a driver must have to make the cluster.

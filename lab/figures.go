@@ -1,11 +1,5 @@
 package lab
 
-import (
-	"regexp"
-	"strconv"
-	"strings"
-)
-
 // PeriodKind says what a Period is the time of.
 type PeriodKind string
 
@@ -71,32 +65,4 @@ type LogLine struct {
 	Level   string  `json:"level"`
 	Text    string  `json:"text"`
 	Similar int     `json:"similar,omitempty"` // It counts the further lines of any member that this one stands for.
-}
-
-// latencyArg matches what follows "latency.": a percentile, and perhaps a name.
-var latencyArg = regexp.MustCompile(`^(?i:max|p([0-9]+(?:\.[0-9]+)?))(?:\.(.+))?$`)
-
-// Quantile returns 0.999 for latency.p99.9, and 1 for latency.max. It returns 0 if the term has no valid percentile.
-func (e Expect) Quantile() float64 {
-	m := latencyArg.FindStringSubmatch(e.Arg)
-	if m == nil {
-		return 0
-	}
-	if m[1] == "" {
-		return 1
-	}
-	q, err := strconv.ParseFloat(m[1]+"e-2", 64)
-	if err != nil || q > 1 {
-		return 0
-	}
-	return q
-}
-
-// Period returns the name that follows the term and its percentile. It is empty for the whole run.
-func (e Expect) Period() string {
-	m := latencyArg.FindStringSubmatch(e.Arg)
-	if m != nil && strings.HasSuffix(e.Term, "latency") {
-		return m[2]
-	}
-	return e.Arg
 }

@@ -82,6 +82,12 @@ type Report struct {
 	Apps          []AppReport        `json:"apps,omitempty"`
 	Probes        []ProbeReport      `json:"probes,omitempty"`
 
+	// Measurements has each figure that reports show or the drill expects, for the periods and then for the whole run.
+	// Verdicts, tables and statistics all read these. The other keys with figures remain for programs that use them.
+	Measurements []Measurement `json:"measurements"`
+	// IsBalanced says that the load used a stock client with all endpoints.
+	IsBalanced bool `json:"balanced,omitempty"`
+
 	// NoWritesTotal adds up all write outages, of which NoWrites is the longest. It is nil if none was seen.
 	NoWritesTotal *OutageLength `json:"no_writes_total,omitempty"`
 
@@ -199,6 +205,12 @@ type ExpectReport struct {
 	Measured string  `json:"measured"`
 	Verdict  Verdict `json:"verdict"`
 	Standard bool    `json:"standard,omitempty"` // promised in every drill
+
+	// Measurement is what the verdict rests on. That of a question is from the moment at which its answer was shown.
+	Measurement Measurement `json:"measurement,omitzero"`
+	// Op and Limit are the comparison, in the unit of the measurement. A guarantee has neither.
+	Op    string  `json:"op,omitempty"`
+	Limit float64 `json:"limit,omitempty"`
 
 	Overload    string       `json:"overload,omitempty"`    // It is as in Figures, for a term that depends on speed.
 	Explanation *Explanation `json:"explanation,omitempty"` // Only a failed expectation has one.

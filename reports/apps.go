@@ -95,15 +95,23 @@ func probeRows(r *lab.Report) []probeRow {
 		for _, p := range r.Probes {
 			row := probeRow{f.Name, f.What, oneLine(p.Name), "never held", "-"}
 			if p.Held {
-				row.Outage = lab.FormatSpan(lab.FindLongestSpan(p.Outages, r.Faults, f.Name))
-			}
-			if p.Exclusive && p.Held {
-				row.Overlap = lab.FormatSpan(lab.FindLongestSpan(p.Overlaps, r.Faults, f.Name))
+				row.Outage = formatProbeSpan(r.Measurement(lab.Quantity{Term: "probe-outage", Of: p.Name, Period: f.period}))
+				row.Overlap = formatProbeSpan(r.Measurement(lab.Quantity{Term: "overlap", Of: p.Name, Period: f.period}))
 			}
 			out, f.What = append(out, row), ""
 		}
 	}
 	return out
+}
+
+func formatProbeSpan(m lab.Measurement) string {
+	switch {
+	case m.Unknown != "":
+		return "-"
+	case m.IsNone():
+		return "none"
+	}
+	return m.Range()
 }
 
 // writeApps prints the outages and overlaps of probes, and the exits of applications.

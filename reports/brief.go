@@ -48,8 +48,8 @@ func newBrief(r *lab.Report) *brief {
 		return nil
 	}
 	rto := measure{Label: "Time to recover", Value: "no recovery was proved", Note: splitRecovery(g)}
-	if g.RecoverySeconds != nil {
-		rto.Value = formatDuration(*g.RecoverySeconds)
+	if m := r.Measurement(lab.Quantity{Term: "rto"}); m.AtMost != nil {
+		rto.Value = m.Range()
 	}
 	rto.Objective, rto.Verdict = findObjective(r, "rto", "RTO")
 
@@ -59,24 +59,17 @@ func newBrief(r *lab.Report) *brief {
 	}
 	rpo.Objective, rpo.Verdict = findObjective(r, "rpo", "RPO")
 
-	outage := measure{Label: "No writes", Value: cmp.Or(describeTotalOutage(r), r.NoWrites.String())}
+	outage := measure{Label: "No writes", Value: cmp.Or(describeTotalOutage(r), findOutage(r, "write", "", "").String())}
 	outage.Objective, outage.Verdict = findObjective(r, "outage", "longest")
 
 	return &brief{Subject: listSubject(r), Measures: []measure{rto, rpo, outage}, Fixes: listFixes(r)}
 }
 
-// termOf returns the word with which an expectation begins, and the rest.
-func termOf(e lab.ExpectReport) (term, rest string) {
-	at := strings.IndexAny(e.Text+" ", " <>=!")
-	return e.Text[:at], strings.TrimSpace(e.Text[at:])
-}
-
 func findObjective(r *lab.Report, term, name string) (text string, verdict lab.Verdict) {
 	var limits []string
-	plain := strings.NewReplacer("<=", "", "h0m0s", "h", "m0s", "m")
 	for _, e := range r.Expect {
-		if found, limit := termOf(e); found == term {
-			limits = append(limits, oneLine(name+" "+plain.Replace(limit)))
+		if e.Measurement.Quantity == (lab.Quantity{Term: term}) {
+			limits = append(limits, oneLine(name+" "+strings.TrimPrefix(e.Op, "<=")+" "+formatLimit(e.Limit)))
 			verdict = lab.Worst(verdict, e.Verdict)
 		}
 	}
@@ -151,7 +144,7 @@ func listFixes(r *lab.Report) (fixes []fix) {
 	isExplained := r.Verdict == lab.Pass || len(nameMistakes(r, false)) > 0
 
 	for _, e := range r.Expect {
-		switch term, _ := termOf(e); {
+		switch term := e.Measurement.Term; {
 		case term == "rpo" && e.Verdict == lab.Inconclusive && g.DataLoss != nil:
 			add("RPO not proved", "data lost: "+e.Measured, "Pass the snapshot file as an argument of the runbook, or give --snapshot-time.")
 		case e.Verdict != lab.Fail:

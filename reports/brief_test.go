@@ -8,7 +8,6 @@ import (
 	"time"
 
 	"github.com/etcdrill/etcdrill/lab"
-	"github.com/etcdrill/etcdrill/lab/judge"
 )
 
 // judgeGameDay judges a made-up game day. Its disaster strikes at 30 s, and writes are down from 31 to 46 s and from 46.5 to
@@ -18,6 +17,7 @@ func judgeGameDay(t *testing.T, mistakes ...lab.Mistake) (r *lab.Report, text st
 	d := &lab.Drill{Name: lab.GameDay, Load: &lab.LoadSpec{Probe: 100 * time.Millisecond},
 		Expect: []lab.Expect{{Text: "rto <= 1m0s", Term: "rto", Op: "<=", Value: 60},
 			{Text: "rpo <= 9h", Term: "rpo", Op: "<=", Value: 9 * 3600}}}
+	d.Cluster.Adopt = &lab.Adopt{GameDay: true}
 	s := &sample{}
 	s.add(0, lab.Event{Kind: lab.EventRun, Run: &lab.RunInfo{Drill: d, Driver: "ssh",
 		Environment: map[string]string{lab.ClusterName: "practice lab", lab.Operator: "oncall@desk"}}})
@@ -91,20 +91,6 @@ func TestRTOIsNotMetWhileAnAPIServerIsDown(t *testing.T) {
 	for accepted, want := range map[bool]string{false: "(RTO 1m: missed)", true: "(RTO 1m: met)"} {
 		if _, text, _ := judgeGameDay(t, lab.Mistake{Name: lab.MistakeAPIDown, Accepted: accepted}); !strings.Contains(text, want) {
 			t.Errorf("accepted: %t, want %s:\n%s", accepted, want, text)
-		}
-	}
-}
-
-func TestLeaderThatNeverServedIsNoNewLeader(t *testing.T) {
-	lanes := []lane{
-		{Name: "m1", Periods: []period{{From: 0, To: 11, State: "leader", Term: 2}}},
-		{Name: "m2", Periods: []period{{From: 12, To: 14, State: "leader", Term: 3}, {From: 40, To: 50, State: "leader", Term: 4}}},
-	}
-	leaders := []judge.Leadership{{Member: "m1", Term: 2}, {T: 12, Member: "m2", Term: 3}, {T: 40, Member: "m2", Term: 4}}
-	for _, back := range []float64{12, 40} {
-		outages := []lab.Outage{{Start: 10, End: back, Duration: back - 10}}
-		if got := measureElection(lanes, leaders, outages, 10, 50); got != back-10 {
-			t.Errorf("writes were back after %gs, and the new leader came after %gs", back-10, got)
 		}
 	}
 }

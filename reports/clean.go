@@ -11,6 +11,7 @@ import (
 	"unicode/utf8"
 
 	"github.com/etcdrill/etcdrill/lab"
+	"github.com/etcdrill/etcdrill/lab/judge"
 )
 
 // escapes are terminal control sequences: CSI, OSC and the other strings up to
@@ -197,6 +198,7 @@ func cleanReport(r *lab.Report) *lab.Report {
 	if c.SchemaVersion == 0 {
 		c.SchemaVersion = lab.SchemaVersion
 	}
+	judge.Upgrade(&c)
 	fillList(&c.Steps)
 	fillList(&c.Faults)
 	fillList(&c.Outages)

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/etcdrill/etcdrill/lab"
+	"github.com/etcdrill/etcdrill/lab/judge"
 )
 
 // What failed has the lines of the drill file, the members at that moment and
@@ -58,23 +59,39 @@ func TestFaultRows(t *testing.T) {
 	r.Outages = append(r.Outages, lab.Outage{Kind: "write", Start: 13, End: 13.5, Duration: .5, After: "second"}, lab.Outage{Kind: "read", Start: 13.7, End: 19, Duration: 5.3})
 	r.Faults = append(r.Faults, r.Faults[0]) // a repeat
 	measureOutages(r)
+	judge.Upgrade(r)
+	elected := lab.Measurement{Quantity: lab.Quantity{Term: "new-leader", Period: "first"}, AtLeast: 1.27, AtMost: new(1.27)}
+	r.Measurements = append(r.Measurements, elected)
 	got := (&page{saved: open(sample.save(t), r)}).faultRows()
 	if total := got[1].Total.String(); total != "4.78s" {
 		t.Errorf("the two outages of the second fault add up to %s", total)
 	}
-	got[1].Total = nil
+	if leader := got[0].Leader.String(); leader != "1.27s" {
+		t.Errorf("a new leader after %s", leader)
+	}
+	got[0].Leader, got[1].Total = nil, nil
 	for i := range got {
-		got[i].Leader, got[i].Share = roundMillis(got[i].Leader), roundMillis(got[i].Share)
+		got[i].Share = roundMillis(got[i].Share)
 		if lengths := got[i].Writes.String() + ", " + got[i].Reads.String(); lengths != []string{"1.32s, 1.30s", "4.28s, 4.27s"}[i] {
 			t.Errorf("%s: no writes and reads for %s", got[i].Name, lengths)
 		}
 		got[i].Writes, got[i].Reads = nil, nil
 	}
 	want := []faultRow{
-		{faultOutage: faultOutage{Name: "first", What: "crash m1", Limit: "5s"}, Start: 4.11, Leader: 1.27, Share: 26.32},
-		{faultOutage: faultOutage{Name: "second", What: "crash m3"}, Start: 7.01, Leader: 4.19, Wanted: "step 5"},
+		{faultOutage: faultOutage{Name: "first", What: "crash m1", Limit: "5s", period: "first", limit: 5}, Start: 4.11, Share: 26.32},
+		{faultOutage: faultOutage{Name: "second", What: "crash m3", period: "second"}, Start: 7.01, Wanted: "step 5"},
 	}
 	if !slices.Equal(got, want) {
 		t.Errorf("got  %+v\nwant %+v", got, want)
+	}
+}
+
+func TestARepeatedFaultNamesEachMemberThatItHit(t *testing.T) {
+	r := passing().report
+	again := r.Faults[0]
+	again.Targets = []string{"m2"}
+	r.Faults = append(r.Faults, again, r.Faults[0])
+	if what := faultOutages(cleanReport(r))[0].What; what != "crash m1 or m2" {
+		t.Errorf("got %q", what)
 	}
 }

@@ -6,8 +6,6 @@ import (
 	"strings"
 
 	"github.com/etcdrill/etcdrill/lab"
-	"github.com/etcdrill/etcdrill/lab/drill"
-	"github.com/etcdrill/etcdrill/lab/judge"
 )
 
 // figureTable has the latency, the failed requests and the elections of each period.
@@ -16,6 +14,8 @@ type figureTable struct {
 	Rows    []figureRow
 	Worse   []string // Each is a sentence about a member.
 	Legend  string
+	// WholeRun has a sentence for each kind of request.
+	WholeRun []string
 	// IsTelling is false if the table adds little to that of the outages. The terminal then leaves it out, and the page folds it.
 	IsTelling bool
 }
@@ -38,17 +38,26 @@ const (
 
 func newFigureTable(r *lab.Report) figureTable {
 	t := figureTable{Columns: []string{"Write p50", "Write p99", "Read p50", "Read p99", "Failed", "Elections"}}
-	terms := []string{"latency.p50", "latency.p99", "read-latency.p50", "read-latency.p99", "failed", "elections"}
+	quantities := []lab.Quantity{
+		{Term: "latency", Percentile: "p50"}, {Term: "latency", Percentile: "p99"},
+		{Term: "read-latency", Percentile: "p50"}, {Term: "read-latency", Percentile: "p99"},
+		{Term: "failed"}, {Term: "elections"},
+	}
+	t.WholeRun = describeLatencies(r)
+	hasFailures := false
 	for _, p := range r.Periods {
 		row := figureRow{Name: oneLine(p.Name), Start: p.Start}
 		if len(p.Rounds) > 0 {
 			row.Name += fmt.Sprintf(" ×%d", len(p.Rounds))
 		}
-		for i, text := range formatFigures(p.Figures) {
-			row.Cells = append(row.Cells, figureCell{Text: text, IsFailed: hasFailed(r, terms[i]+"."+p.Name)})
-			if strings.HasSuffix(text, fewSamplesMark) {
-				t.Legend = fewSamplesMark + " from too few requests to be reliable."
+		for _, q := range quantities {
+			q.Period = p.Name
+			m := r.Measurement(q)
+			row.Cells = append(row.Cells, figureCell{Text: formatCell(m), IsFailed: hasFailed(r, q)})
+			if m.Estimate != nil {
+				t.Legend = fewSamplesMark + " from too few answers to be reliable."
 			}
+			hasFailures = hasFailures || q.Term == "failed" && m.AtLeast > 0
 		}
 		t.Rows = append(t.Rows, row)
 		for _, w := range p.Worse {
@@ -56,8 +65,8 @@ func newFigureTable(r *lab.Report) figureTable {
 		}
 		t.IsTelling = t.IsTelling || p.Kind == lab.PeriodStep
 	}
-	if slices.ContainsFunc(r.Periods, func(p lab.Period) bool { return p.Requests.Failed > 0 }) {
-		t.Legend = strings.TrimSpace(t.Legend + " Failed requests are not retried on another member.")
+	if hasFailures {
+		t.Legend = strings.TrimSpace(t.Legend + " " + explainFailedRequests(r))
 	}
 	if names := listClientFailures(r); len(names) > 0 {
 		t.Legend += " For " + lab.JoinFirst(names, mostNotes) + ", the failures are those of the clients, who give up at the load's timeout."
@@ -72,6 +81,16 @@ func newFigureTable(r *lab.Report) figureTable {
 	return t
 }
 
+func explainFailedRequests(r *lab.Report) string {
+	switch {
+	case r.IsBalanced:
+		return `Requests went through a stock client with all endpoints ("through: balanced").`
+	case r.EtcdNoWrites != nil:
+		return "Failed requests are not retried."
+	}
+	return `Failed requests are not retried on another member. To measure a stock client, set "through: balanced" in the load.`
+}
+
 // listClientFailures names the periods whose share of failures is not that of the probes, which measure the latency.
 func listClientFailures(r *lab.Report) (names []string) {
 	for _, p := range r.Periods {
@@ -82,33 +101,39 @@ func listClientFailures(r *lab.Report) (names []string) {
 	return names
 }
 
-func formatFigures(f lab.Figures) []string {
-	failed, elections := "-", "-"
-	if f.Requests.Sent > 0 {
-		failed = judge.FormatShare(f.Requests.FailedShare())
+// formatCell returns a measurement in a few characters.
+func formatCell(m lab.Measurement) string {
+	switch {
+	case m.Estimate != nil:
+		return m.Unit.Format(*m.Estimate) + fewSamplesMark
+	case m.Unknown != "" || m.AtLeast == 0 && m.AtMost == nil:
+		return "-"
+	case m.AtMost == nil && m.Unit == lab.UnitSeconds:
+		return ">" + m.Unit.Format(m.AtLeast)
 	}
-	if f.Elections != nil {
-		elections = f.Elections.String()
-	}
-	return slices.Concat(formatLatency(f.Writes), formatLatency(f.Reads), []string{failed, elections})
+	return strings.ReplaceAll(m.Range(), " to ", "–")
 }
 
-// formatLatency returns p50 and p99.
-func formatLatency(l lab.Latency) []string {
-	format := func(value, quantile float64) string {
-		switch {
-		case l.Count == 0:
-			return "-"
-		case l.Count < judge.CountNeededSamples(quantile):
-			return formatDuration(value) + fewSamplesMark
+// describeLatencies has a sentence for the writes of the whole run, and one for its reads.
+func describeLatencies(r *lab.Report) (sentences []string) {
+	for _, kind := range []struct{ noun, latency, unanswered string }{
+		{noun: "read", latency: "read-latency", unanswered: "read-unanswered"},
+		{noun: "write", latency: "latency", unanswered: "unanswered"},
+	} {
+		find := func(percentile string) lab.Measurement {
+			return r.Measurement(lab.Quantity{Term: kind.latency, Percentile: percentile})
 		}
-		return formatDuration(value)
+		if count := find("max").Samples; count > 0 {
+			sentences = append(sentences, fmt.Sprintf("Whole run, %s: p50 %s, p95 %s, p99 %s, longest %s; %s unanswered.",
+				lab.Counted(count, kind.noun), formatCell(find("p50")), formatCell(find("p95")), formatCell(find("p99")),
+				formatCell(find("max")), formatCell(r.Measurement(lab.Quantity{Term: kind.unanswered}))))
+		}
 	}
-	return []string{format(l.P50, 0.5), format(l.P99, 0.99)}
+	return sentences
 }
 
-func hasFailed(r *lab.Report, term string) bool {
-	return slices.ContainsFunc(r.Expect, func(e lab.ExpectReport) bool { return e.Verdict == lab.Fail && strings.HasPrefix(e.Text, term+" ") })
+func hasFailed(r *lab.Report, q lab.Quantity) bool {
+	return slices.ContainsFunc(r.Expect, func(e lab.ExpectReport) bool { return e.Verdict == lab.Fail && e.Measurement.Quantity == q })
 }
 
 // listAskedFigures returns the expectations whose figures are answers in themselves, and are not in the table of outages.
@@ -116,11 +141,12 @@ func listAskedFigures(r *lab.Report) (asked []lab.ExpectReport) {
 	if r.GameDay != nil { // It has its own summary.
 		return nil
 	}
-	for _, reported := range r.Expect {
-		e, _ := drill.ParseExpect(reported.Text) // A text that can't be read has none of these terms.
-		isFigure := slices.Contains([]string{"latency", "read-latency", "failed", "memory", "rto", "rpo"}, e.Term)
-		if isFigure || e.Term == "elections" && e.Arg != "" {
-			asked = append(asked, reported)
+	shownElsewhere := []string{"", "outage", "read-outage", "etcd-outage", "etcd-read-outage", "probe-outage", "overlap"}
+	for _, e := range r.Expect {
+		m := e.Measurement
+		isCountOfRun := m.Unit == lab.UnitCount && m.Period == ""
+		if !isCountOfRun && !slices.Contains(shownElsewhere, m.Term) {
+			asked = append(asked, e)
 		}
 	}
 	return asked

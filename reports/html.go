@@ -35,7 +35,7 @@ type room struct {
 // parsePage reads the template of the page.
 func parsePage() (*template.Template, error) {
 	return template.New("page.html").Funcs(template.FuncMap{
-		"share": judge.FormatShare,
+		"share": lab.FormatShare,
 		"dur":   func(v float64) string { return lab.FormatSeconds(v, "\u202f") },
 		"num":   lab.FormatCount, "word": verdictWord, "mark": verdictMark,
 		"facts": listFacts, "milestones": listMilestones, "cluster": nameCluster, "totalOutage": describeTotalOutage,

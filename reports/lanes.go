@@ -263,18 +263,3 @@ func describeLeader(l judge.Leadership) string {
 	}
 	return fmt.Sprintf("%s leads, term %d", who, l.Term)
 }
-
-// findEndOfOffice returns when the first of some leaders was last seen leading. After a restore, a later one may have the same term.
-func findEndOfOffice(lanes []lane, leaders []judge.Leadership) float64 {
-	leader := leaders[0]
-	end := leader.T
-	for _, l := range lanes {
-		for _, w := range l.Periods {
-			isLater := len(leaders) > 1 && w.From >= leaders[1].T
-			if l.Name == leader.Member && w.State == "leader" && w.Term == leader.Term && !isLater {
-				end = max(end, w.To)
-			}
-		}
-	}
-	return end
-}

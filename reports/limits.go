@@ -4,7 +4,6 @@ import (
 	"slices"
 
 	"github.com/etcdrill/etcdrill/lab"
-	"github.com/etcdrill/etcdrill/lab/drill"
 )
 
 // limit is a line in a plot, over the time for which it applies.
@@ -23,12 +22,11 @@ const mostRounds = 50
 
 // listLimits returns the limits that the expectations with some terms set.
 func (s *saved) listLimits(terms ...string) (limits []limit) {
-	for _, reported := range s.Report.Expect {
-		e, err := drill.ParseExpect(reported.Text)
-		if err != nil || !slices.Contains(terms, e.Term) {
+	for _, e := range s.Report.Expect {
+		if !slices.Contains(terms, e.Measurement.Term) {
 			continue
 		}
-		l := limit{Text: oneLine(e.Text), IsFailed: reported.Verdict == lab.Fail, value: e.Value, period: e.Period()}
+		l := limit{Text: oneLine(e.Text), IsFailed: e.Verdict == lab.Fail, value: e.Limit, period: e.Measurement.Period}
 		limits = append(limits, s.spreadLimit(l)...)
 	}
 	return limits
@@ -64,14 +62,7 @@ func placeLimits(limits []limit, y func(float64) int) []limit {
 
 // listOutageLimits returns a span for each limit of a row of outages: from the start of its longest outage, as long as is allowed.
 func (s *saved) listOutageLimits(row outageRow) (limits []limit) {
-	if row.Of == lab.OfEtcd {
-		return nil
-	}
-	term := "outage"
-	if row.Kind == "read" {
-		term = "read-outage"
-	}
-	for _, l := range s.listLimits(term) {
+	for _, l := range s.listLimits(nameOutageTerm(row.Kind, row.Of)) {
 		isStep := slices.ContainsFunc(s.Report.Periods, func(p lab.Period) bool { return p.Name == l.period && p.Kind != lab.PeriodFault })
 		var longest lab.Outage
 		for _, o := range row.Bars {

@@ -71,12 +71,9 @@ func writeMarkdown(w io.Writer, s *saved, commands int) error {
 	if r.Verdict != lab.Skipped && r.GameDay == nil {
 		mdRow(&b, "Drill", "Driver", "Seed", "No writes", "Lost writes", "Unknown", "Linearizable", "Time")
 		mdRow(&b, "---", "---", "--:", "--:", "--:", "--:", "---", "--:")
-		outage := r.NoWrites.Text(" ")
-		if r.NoWrites != nil && r.NoWrites.AtLeast > 0 && r.Resolution > 0 {
-			outage += " ± " + lab.FormatSeconds(r.Resolution, " ")
-		}
+		outage := findOutage(r, "write", "", "").Text(" ")
 		if r.EtcdOutage != nil {
-			outage = fmt.Sprintf("Kubernetes: %s, etcd: %s", outage, r.EtcdNoWrites.Text(" "))
+			outage = fmt.Sprintf("Kubernetes: %s, etcd: %s", outage, findOutage(r, "write", lab.OfEtcd, "").Text(" "))
 		}
 		mdRow(&b, md(r.Drill), md(r.Driver), fmt.Sprint(r.Seed), outage, lostText(r), lab.FormatCount(r.UnknownWrites), md(r.Linearizable), lab.FormatSeconds(r.Duration, " "))
 		b.WriteByte('\n')

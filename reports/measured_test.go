@@ -70,7 +70,7 @@ func TestOneLength(t *testing.T) {
 	for place, want := range map[string][]string{
 		text:                {"FAIL  outage.dead < 1s: 4.57s", "crash m1      4.57s  under 20ms     1s", "5.58s in total, in one gap"},
 		files[FileJSON]:     {`"measured": "4.57s"`, `"at_least_s": 4.57`, `"duration_s": 4.57`},
-		files[FileMarkdown]: {"| `outage.dead < 1s` | 4.57s |", "| write | 3.00s | 4.57s | dead, 5.58s with the time before |", "| 5.58s ± 20ms |"},
+		files[FileMarkdown]: {"| `outage.dead < 1s` | 4.57s |", "| write | 3.00s | 4.57s | dead, 5.58s with the time before |", "| 5.58s |"},
 		files[FileJUnit]:    {`message="measured: 4.57s"`},
 		files[FileHTML]:     {`<b>4.57s</b>`, `no writes were answered for 4.57s`, `>4.57s</span>`, `measured: 4.57s`, `<span class="none">under 20ms</span>`},
 	} {

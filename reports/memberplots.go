@@ -8,7 +8,6 @@ import (
 	"strings"
 
 	"github.com/etcdrill/etcdrill/lab"
-	"github.com/etcdrill/etcdrill/lab/judge"
 	"github.com/etcdrill/etcdrill/lab/metrics"
 )
 
@@ -100,7 +99,7 @@ func (t *timeline) plotFailures(s *saved, show room) {
 	t.FailedShares = t.plotMembers(g, scale, show)
 	t.FailedShares.Note = "by the member that they were sent to"
 	t.FailedShares.Desc = "The share of failed requests through each member over time."
-	t.FailedShares.Axis = scale.listTicks(judge.FormatShare)
+	t.FailedShares.Axis = scale.listTicks(lab.FormatShare)
 	t.FailedShares.Limits = placeLimits(limits, scale.y)
 }
 

@@ -3,13 +3,13 @@ package reports
 import (
 	"cmp"
 	"fmt"
+	"math"
 	"slices"
 	"strings"
 	"time"
 
 	"github.com/etcdrill/etcdrill/lab"
 	"github.com/etcdrill/etcdrill/lab/drill"
-	"github.com/etcdrill/etcdrill/lab/judge"
 )
 
 // faultOutage is what a fault cost the clients, or etcd.
@@ -18,6 +18,9 @@ type faultOutage struct {
 	Of            string            // as in lab.Outage
 	Writes, Reads *lab.OutageLength // longest time without them; nil = not measured
 	Limit         string            // of the time without writes, as the drill sets it; "" = none
+
+	period string  // It is the name as the drill has it.
+	limit  float64 // It is Limit in seconds.
 }
 
 // System names what the outage is of, where that is not etcd alone.
@@ -38,32 +41,77 @@ func systems(r *lab.Report) []string {
 	return []string{lab.OfKubernetes, lab.OfEtcd}
 }
 
+// findOutage returns the longest time without writes or reads in a period, or nil if it was not measured. of is as in lab.Outage.
+func findOutage(r *lab.Report, kind, of, period string) *lab.OutageLength {
+	return r.Measurement(lab.Quantity{Term: nameOutageTerm(kind, of), Period: period}).Length()
+}
+
+func nameOutageTerm(kind, of string) string {
+	term := "outage"
+	if kind == "read" {
+		term = "read-outage"
+	}
+	if of == lab.OfEtcd {
+		return "etcd-" + term
+	}
+	return term
+}
+
+func newFaultOutage(r *lab.Report, period, what, of string) faultOutage {
+	row := faultOutage{Name: oneLine(period), What: what, Of: of, period: period,
+		Writes: findOutage(r, "write", of, period), Reads: findOutage(r, "read", of, period)}
+	limited := lab.Quantity{Term: nameOutageTerm("write", of), Period: period}
+	for _, e := range r.Expect {
+		if e.Measurement.Quantity == limited && (e.Op == "<" || e.Op == "<=") {
+			row.Limit, row.limit = formatLimit(e.Limit), e.Limit
+		}
+	}
+	return row
+}
+
+// formatLimit writes seconds as people write a limit: 500ms, 5s, 2m, 1h.
+func formatLimit(seconds float64) string {
+	d := time.Duration(math.Round(seconds * 1e9))
+	if d > 10*time.Millisecond {
+		d = d.Round(time.Millisecond)
+	}
+	return strings.NewReplacer("h0m0s", "h", "m0s", "m").Replace(d.String())
+}
+
 // faultOutages lists the faults of a run, each once, in order, with a row for each
 // system. The named steps are among them.
 func faultOutages(r *lab.Report) []faultOutage {
 	var out []faultOutage
 	faults := slices.DeleteFunc(slices.Clone(r.Faults), func(f lab.FaultReport) bool { return f.Reset })
 	for _, f := range faults {
-		name := oneLine(f.Name)
-		if slices.ContainsFunc(out, func(o faultOutage) bool { return o.Name == name }) {
+		if slices.ContainsFunc(out, func(o faultOutage) bool { return o.period == f.Name }) {
 			continue // in a repeat it is injected several times
 		}
 		for _, of := range systems(r) {
-			row := faultOutage{Name: name, What: describeFault(f, " "), Of: of,
-				Writes: lab.FindLongest(faults, f.Name, "write", of), Reads: lab.FindLongest(faults, f.Name, "read", of)}
-			if of != lab.OfEtcd {
-				row.Limit = findOutageLimit(r, f.Name)
-			}
-			out = append(out, row)
+			out = append(out, newFaultOutage(r, f.Name, describeRounds(faults, f), of))
 		}
 	}
 	out = append(out, stepOutages(r)...)
 	starts := map[string]float64{}
 	for _, p := range r.Periods {
-		starts[oneLine(p.Name)] = p.Start
+		starts[p.Name] = p.Start
 	}
-	slices.SortStableFunc(out, func(a, b faultOutage) int { return cmp.Compare(starts[a.Name], starts[b.Name]) })
+	slices.SortStableFunc(out, func(a, b faultOutage) int { return cmp.Compare(starts[a.period], starts[b.period]) })
 	return out
+}
+
+// describeRounds is describeFault for all times that a fault was injected, which may have hit different members.
+func describeRounds(faults []lab.FaultReport, first lab.FaultReport) string {
+	var targets []string
+	for _, f := range faults {
+		if on := strings.Join(f.Targets, ", "); f.Name == first.Name && !slices.Contains(targets, on) {
+			targets = append(targets, on)
+		}
+	}
+	if len(targets) > 1 {
+		first.Targets = []string{strings.Join(targets, " or ")}
+	}
+	return describeFault(first, " ")
 }
 
 // stepOutages has a row for each named step.
@@ -71,8 +119,7 @@ func stepOutages(r *lab.Report) (rows []faultOutage) {
 	for _, p := range r.Periods {
 		i := slices.IndexFunc(r.Steps, func(s lab.StepReport) bool { return s.As == p.Name })
 		if p.Kind == lab.PeriodStep && i >= 0 {
-			rows = append(rows, faultOutage{Name: oneLine(p.Name), What: title(r.Steps[i].Kind, r.Steps[i].Name, ""), Of: systems(r)[0],
-				Writes: p.NoWrites, Reads: p.NoReads, Limit: findOutageLimit(r, p.Name)})
+			rows = append(rows, newFaultOutage(r, p.Name, title(r.Steps[i].Kind, r.Steps[i].Name, ""), systems(r)[0]))
 		}
 	}
 	return rows
@@ -84,15 +131,6 @@ func nameFirstColumn(r *lab.Report) string {
 		return "During"
 	}
 	return "Fault"
-}
-
-func findOutageLimit(r *lab.Report, name string) (limit string) {
-	for _, e := range r.Expect {
-		if rest, ok := strings.CutPrefix(e.Text, "outage."+name+" <"); ok {
-			limit = strings.TrimLeft(rest, "= ")
-		}
-	}
-	return limit
 }
 
 // describeFault is a fault in a few words, such as "crash of m1". gap stands between its
@@ -112,9 +150,9 @@ func describeFault(f lab.FaultReport, gap string) string {
 type faultRow struct {
 	faultOutage
 	Start  float64
-	Leader float64 // seconds until another member led; 0 = that did not happen
-	Wanted string  // the step that checks for the outage, if it was intended
-	Share  float64 // of the limit that was used, in percent
+	Leader *lab.OutageLength // until another member led; nil = that did not happen
+	Wanted string            // the step that checks for the outage, if it was intended
+	Share  float64           // of the limit that was used, in percent
 
 	Total *lab.OutageLength // of the times without writes; nil unless there were several
 }
@@ -125,40 +163,19 @@ const settle = 1.0
 
 func (p *page) faultRows() []faultRow {
 	var out []faultRow
-	lanes, leaders := p.lanes(), p.leaders()
-	for _, o := range faultOutages(p.Report) {
-		row := faultRow{faultOutage: o, Start: -1}
-		outages := slices.DeleteFunc(slices.Clone(p.Report.Outages), func(x lab.Outage) bool {
-			return x.Kind != "write" || x.Of != o.Of || oneLine(x.During+x.After) != o.Name
-		})
-		if total, gaps := lab.SumWriteOutages(outages, o.Writes); gaps > 1 {
-			row.Total = total
+	r := p.Report
+	for _, o := range faultOutages(r) {
+		row := faultRow{faultOutage: o, Leader: r.Measurement(lab.Quantity{Term: "new-leader", Period: o.period}).Length()}
+		if total := r.Measurement(lab.Quantity{Term: "total-outage", Period: o.period}); total.Samples > 1 && o.Of != lab.OfEtcd {
+			row.Total = total.Length()
 		}
-		for _, f := range p.Report.Faults {
-			if oneLine(f.Name) != o.Name || f.Reset {
-				continue
-			}
-			if row.Start < 0 {
-				row.Start = f.Start
-			}
-			end := p.End
-			if f.Healed != nil {
-				end = *f.Healed + settle
-			}
-			// As with outages, what follows a newer fault counts for that one.
-			if i := slices.IndexFunc(p.Report.Faults, func(newer lab.FaultReport) bool { return newer.Start > f.Start+settle }); i >= 0 {
-				end = min(end, p.Report.Faults[i].Start)
-			}
-			row.Leader = max(row.Leader, measureElection(lanes, leaders, outages, f.Start, end))
+		if i := slices.IndexFunc(r.Faults, func(f lab.FaultReport) bool { return f.Name == o.period && !f.Reset }); i >= 0 {
+			row.Start = r.Faults[i].Start
+		} else if i := slices.IndexFunc(r.Periods, func(step lab.Period) bool { return step.Name == o.period }); i >= 0 {
+			row.Start = r.Periods[i].Start
 		}
-		for _, step := range p.Report.Periods {
-			if step.Kind == lab.PeriodStep && step.Name == o.Name {
-				row.Start = step.Start
-				row.Leader = measureElection(lanes, leaders, nil, step.Start, step.End)
-			}
-		}
-		if limit, err := time.ParseDuration(row.Limit); err == nil && limit > 0 && row.Writes != nil {
-			row.Share = min(100, row.Writes.AtLeast/limit.Seconds()*100)
+		if o.limit > 0 && row.Writes != nil {
+			row.Share = min(100, row.Writes.AtLeast/o.limit*100)
 		}
 		if row.Limit == "" && row.Of != lab.OfEtcd {
 			row.Wanted = p.wantedOutage(o.Name)
@@ -168,35 +185,16 @@ func (p *page) faultRows() []faultRow {
 	return out
 }
 
-// measureElection says how long after the start of a fault a new leader had taken over; 0 if none had by the end.
-// A member that is stopped hands its leadership over, also when the quorum goes with it. So a leader that was
-// gone before writes came back doesn't count.
-func measureElection(lanes []lane, leaders []judge.Leadership, outages []lab.Outage, start, end float64) float64 {
-	var longest lab.Outage
-	for _, o := range outages {
-		if o.End > start && o.Start < end && o.Duration > longest.Duration {
-			longest = o
-		}
-	}
-	for i, leader := range leaders {
-		isNew := i > 0 && leader.T > start && leader.T <= end
-		if isNew && findEndOfOffice(lanes, leaders[i:])+settle >= longest.End {
-			return leader.T - start
-		}
-	}
-	return 0
-}
-
 // describeTotalOutage is empty if no write outage was seen.
 func describeTotalOutage(r *lab.Report) string {
-	total, gaps := lab.SumWriteOutages(r.Outages, r.NoWrites)
-	switch gaps {
+	total := r.Measurement(lab.Quantity{Term: "total-outage"})
+	switch total.Samples {
 	case 0:
 		return ""
 	case 1:
-		return total.String() + " in total, in one gap"
+		return total.Range() + " in total, in one gap"
 	}
-	return fmt.Sprintf("%s in total; the longest of %s was %s", total, lab.Counted(gaps, "gap"), r.NoWrites)
+	return fmt.Sprintf("%s in total; the longest of %s was %s", total.Range(), lab.Counted(total.Samples, "gap"), findOutage(r, "write", "", ""))
 }
 
 // wantedOutage names the step that passed because writes were refused while a
@@ -243,7 +241,7 @@ func (r outageRow) What() string {
 func (t *timeline) outages(s *saved, show room, cut *[]string) {
 	for _, of := range systems(s.Report) {
 		for _, kind := range []string{"write", "read"} {
-			row := outageRow{Kind: kind, Of: of, Long: *s.Report.Of(kind, of)}
+			row := outageRow{Kind: kind, Of: of, Long: findOutage(s.Report, kind, of, "")}
 			for _, o := range s.Report.Outages {
 				if o.Kind == kind && o.Of == of {
 					row.Bars = append(row.Bars, o)

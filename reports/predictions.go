@@ -27,7 +27,7 @@ func rightLabel(p lab.Prediction) string {
 // describeTerm says in a few words what a term such as outage.first measures.
 func describeTerm(text string) string {
 	term, _, _ := strings.Cut(text, ".")
-	what, _, _ := strings.Cut(lab.ExpectTerms[term].Doc, ";")
+	what, _, _ := strings.Cut(lab.FindTerm(term).Doc, ";")
 	return what
 }
 

@@ -262,9 +262,8 @@ func (s *series) addLatencies(d *lab.Drill, ops iter.Seq[judge.Request]) {
 		}
 	}
 	for i, m := range meters {
-		l := m.Summary()
-		s.Buckets[i].Quantiles = [3]float64{l.P50, l.P95, l.P99}
-		s.Buckets[i].Unanswered = l.Unanswered
+		s.Buckets[i].Quantiles = [3]float64{m.AtLeast(0.5), m.AtLeast(0.95), m.AtLeast(0.99)}
+		s.Buckets[i].Unanswered = m.Summary().Unanswered
 	}
 }
 

@@ -243,7 +243,7 @@ func writeFaults(b *strings.Builder, r *lab.Report, o Options) {
 	for _, f := range faultOutages(r) {
 		row := []string{"  " + f.Name, shorten(f.What, 30), f.Writes.String(), f.Reads.String(), cmp.Or(f.Limit, "-")}
 		if f.Of == lab.OfEtcd {
-			row[0], row[1], row[4] = "", "", "" // the row above has them
+			row[0], row[1], row[4] = "", "", f.Limit // the row above has the rest
 		}
 		if f.Of != "" {
 			row = slices.Insert(row, 2, f.System())

@@ -291,6 +291,7 @@ func TestJSON(t *testing.T) {
 // report.json says what the judges found, not less.
 func TestJSONWhole(t *testing.T) {
 	want := passing().report
+	judge.Upgrade(want)
 	_, files := drawn(t, passing())
 	var got lab.Report
 	if err := json.Unmarshal([]byte(files[FileJSON]), &got); err != nil {

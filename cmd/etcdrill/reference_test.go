@@ -146,8 +146,8 @@ func TestGeneratedSteps(t *testing.T) {
 		page += fmt.Sprintf("- `%s`: %s\n", name, escapeMarkdown(lab.Selectors[name]))
 	}
 	page += "\n## Expectations\n\n"
-	for _, term := range slices.Sorted(maps.Keys(lab.ExpectTerms)) {
-		page += fmt.Sprintf("- `%s`: %s\n", term, escapeMarkdown(lab.ExpectTerms[term].Doc))
+	for _, term := range lab.ListTerms() {
+		page += fmt.Sprintf("- `%s`: %s\n", term.Name, escapeMarkdown(term.Doc))
 	}
 	golden(t, manual+"/steps.md", []byte(strings.ReplaceAll(page, "\n\n\n", "\n\n")))
 }

@@ -115,7 +115,7 @@ func isAboutApps(d *lab.Drill, s *lab.Step, t *lab.Selector) bool {
 func SplitProbeTerm(d *lab.Drill, e lab.Expect) (probe, fault string, ok bool) {
 	probe, fault, _ = strings.Cut(e.Arg, ".")
 	_, ok = d.Probes[probe]
-	return probe, fault, ok && (e.Term == "outage" || e.Term == "overlap")
+	return probe, fault, ok && (e.Term == "outage" || lab.FindTerm(e.Term).Argument == lab.TakesProbe)
 }
 
 // checkAppTerm is checkTerm for terms about applications and probes. It returns false for all others.
@@ -128,11 +128,11 @@ func (p *parse) checkAppTerm(n ast.Node, e lab.Expect, d *lab.Drill) bool {
 		if len(d.Apps) == 0 || e.Arg != "" && !isApp {
 			p.Bad(n, "%s: there is no such application in `apps`%s", e.Text, SuggestWord(e.Arg, slices.Sorted(maps.Keys(d.Apps))))
 		}
-	case !ok && (e.Term == "overlap" || e.Term == "outage" && d.Load == nil && len(d.Probes) > 0):
+	case !ok && (lab.FindTerm(e.Term).Argument == lab.TakesProbe || e.Term == "outage" && d.Load == nil && len(d.Probes) > 0):
 		p.Bad(n, "%s: there is no probe %q in `probes`%s", e.Text, name, SuggestWord(name, slices.Sorted(maps.Keys(d.Probes))))
 	case !ok:
 		return false
-	case fault != "" && p.names[fault] == 0 && p.stepNames[fault] == 0 && !p.unnamed:
+	case fault != "" && fault != string(lab.PeriodBefore) && p.names[fault] == 0 && p.stepNames[fault] == 0 && !p.unnamed:
 		p.Bad(n, "%s: no step injects a fault named %q%s", e.Text, fault, SuggestWord(fault, slices.Sorted(maps.Keys(p.names))))
 	case e.Term == "overlap" && len(probe.HTTP) < 2 && (!probe.IsPerApp() || len(d.Apps) < 2):
 		p.Bad(n, "%s: the probe has a single target. Give it several URLs, or ${app.port} and several applications", e.Text)

@@ -69,13 +69,13 @@ func ParseExpect(text string) (lab.Expect, error) {
 		e.Text = strings.Join(f, " ")
 	}
 	if len(f) == 0 {
-		return e, fmt.Errorf("empty expectation%s", ListChoices("", slices.Sorted(maps.Keys(lab.ExpectTerms))))
+		return e, fmt.Errorf("empty expectation%s", ListChoices("", listTermNames()))
 	}
 	if err := readTerm(&e, f[0]); err != nil {
 		return e, err
 	}
-	term := lab.ExpectTerms[e.Term]
-	if term.Unit == "" {
+	term := lab.FindTerm(e.Term)
+	if term.IsGuarantee {
 		if len(f) != 1 {
 			return e, fmt.Errorf("%s: expected the word alone", e.Term)
 		}
@@ -85,12 +85,36 @@ func ParseExpect(text string) (lab.Expect, error) {
 		return e, fmt.Errorf("%q: expected %q, a comparison (< <= == != >= >) and a value, with spaces between", text, f[0])
 	}
 	e.Op = f[1]
-	value, err := ParseQuantity(f[2], term.Unit)
+	if m := relativeLimit.FindStringSubmatch(f[2]); m != nil {
+		return e, readRelativeLimit(&e, m[1], m[2])
+	}
+	value, err := ParseQuantity(f[2], term.Unit.Symbol())
 	e.Value = value
-	if err == nil && loose && term.Unit == "s" {
+	if err == nil && loose && term.Unit == lab.UnitSeconds {
 		e.Text = fmt.Sprintf("%s %s %s", f[0], e.Op, time.Duration(math.Round(value*1e9)))
 	}
 	return e, err
+}
+
+// relativeLimit finds the factor and the period in a limit such as "2x before".
+var relativeLimit = regexp.MustCompile(`^([0-9.,]+)\s*(?:[xX×*]|times)(?:\s+(\S+))?$`)
+
+func readRelativeLimit(e *lab.Expect, factor, period string) (err error) {
+	e.Reference = period
+	e.Factor, err = parseFinite(factor)
+	switch {
+	case err != nil:
+		return err
+	case period == "":
+		return fmt.Errorf("%s: expected the name of a period after the factor, such as %sx before", e.Text, factor)
+	case e.Factor <= 0:
+		return fmt.Errorf("%s: expected a factor above 0", e.Text)
+	case e.Op == "==" || e.Op == "!=":
+		return fmt.Errorf("%s: expected <, <=, >= or >, because two periods never measure exactly the same", e.Text)
+	case !lab.FindTerm(e.Term).HasPeriods():
+		return fmt.Errorf("%s: %s is only measured for the whole run, so expected a fixed limit", e.Text, e.Term)
+	}
+	return nil
 }
 
 // ParseTerm reads a term of an expectation without a comparison, such as outage.first.
@@ -102,18 +126,34 @@ func ParseTerm(text string) (lab.Expect, error) {
 // readTerm reads what an expectation begins with.
 func readTerm(e *lab.Expect, text string) error {
 	e.Term, e.Arg, _ = strings.Cut(text, ".")
-	term, ok := lab.ExpectTerms[e.Term]
+	term := lab.FindTerm(e.Term)
 	switch {
-	case !ok:
-		return fmt.Errorf("unknown expectation %q%s", e.Term, ListChoices(e.Term, slices.Sorted(maps.Keys(lab.ExpectTerms))))
-	case term.Arg == "" && e.Arg != "":
+	case term.Name == "":
+		return fmt.Errorf("unknown expectation %q%s", e.Term, ListChoices(e.Term, listTermNames()))
+	case term.Argument == "" && !term.HasPeriods() && e.Arg != "":
 		return fmt.Errorf("%s: expected nothing after a dot, got %q", e.Term, e.Arg)
-	case isLatency(*e) && e.Quantile() == 0:
+	case term.Argument == lab.TakesPercentile && e.Quantile() == 0:
 		return fmt.Errorf("%s: expected %s.p50, .p99, .p99.9, another percentile or .max. A name comes last: %[2]s.p99.NAME", text, e.Term)
-	case term.Arg != "" && term.Arg != "fault" && term.Arg != "app" && e.Arg == "":
-		return fmt.Errorf("%s: expected %s.NAME with the name of a %s", e.Term, e.Term, term.Arg)
+	case term.Argument == lab.TakesProbe && e.Arg == "":
+		return fmt.Errorf("%s: expected %[1]s.NAME with the name of a probe", e.Term)
 	}
 	return nil
+}
+
+func listTermNames() (names []string) {
+	for _, term := range lab.ListTerms() {
+		names = append(names, term.Name)
+	}
+	slices.Sort(names)
+	return names
+}
+
+// FindQuantity returns what an expectation is about in a drill, which may be nil.
+func FindQuantity(d *lab.Drill, e lab.Expect) lab.Quantity {
+	if d == nil {
+		return e.Quantity(nil)
+	}
+	return e.Quantity(slices.Collect(maps.Keys(d.Probes)))
 }
 
 // ListChoices is what SuggestWord says, or all the words if none is near.

@@ -22,6 +22,9 @@ func (p *parse) checkLoad(d *lab.Drill, n ast.Node, nodes []string) {
 		written[KeyOf(kv)] = kv.Value
 	}
 	completeLoad(d, written)
+	if written["warmup"] == nil {
+		d.Load.Warmup = max(d.Load.Warmup, findTimeBefore(d))
+	}
 
 	l := d.Load
 	if l.API && d.Cluster.Kube.ControlPlanes == 0 {
@@ -96,19 +99,24 @@ func (p *parse) checkMeasured(n ast.Node, e lab.Expect, d *lab.Drill) {
 	if _, _, isOfApp := SplitProbeTerm(d, e); l == nil || isOfApp {
 		return
 	}
-	needsProbes := false
+	source := lab.FindTerm(e.Term).Source
+	needsProbes := source == lab.FromProbes || source == lab.FromEtcdProbes
 	switch e.Term {
-	case "outage", "read-outage":
-		needsProbes = true
-	case "latency":
+	case "latency", "unanswered", "watch-delay":
 		needsProbes = l.Reads == 1
-	case "read-latency":
+	case "read-latency", "read-unanswered":
 		needsProbes = l.Reads == 0
+	}
+	if e.Term == "throughput" && l.Reads == 1 {
+		p.Bad(n, "%s: the clients only read. Lower `reads` in `load`", e.Text)
+	}
+	if source == lab.FromEtcdProbes && !l.API {
+		p.Bad(n, "%s: needs `api: true` in `load`. Without it, leave out `etcd-`", e.Text)
 	}
 	if needsProbes && l.Probe == 0 {
 		p.Bad(n, "%s: nothing measures it. Remove `probe: 0` from `load`", e.Text)
 	}
-	if e.Term == "watch" && !l.Watch {
+	if source == lab.FromWatchers && !l.Watch {
 		p.Bad(n, "%s: nothing measures it. Remove `watch: false` from `load`", e.Text)
 	}
 }

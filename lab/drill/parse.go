@@ -365,6 +365,7 @@ func (p *parse) finish(d *lab.Drill, root ast.Node) {
 		}
 		if e.Term != "" { // otherwise it was said already
 			p.checkTerm(n, e, d)
+			p.checkReference(n, e, d)
 			p.checkObjective(n, e, d)
 			p.checkMeasured(n, e, d)
 		}
@@ -384,8 +385,8 @@ func (p *parse) checkTerm(n ast.Node, e lab.Expect, d *lab.Drill) {
 	if p.checkAppTerm(n, e, d) {
 		return
 	}
-	p.checkPeriod(n, e)
-	if d.Load == nil && e.Term != "memory" && e.Term != "elections" {
+	p.checkPeriod(n, e, e.Period())
+	if d.Load == nil && lab.FindTerm(e.Term).NeedsLoad() {
 		p.Bad(n, "%s: needs a `load`: expectations are about what its clients saw", e.Text)
 	}
 }

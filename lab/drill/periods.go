@@ -5,6 +5,7 @@ import (
 	"maps"
 	"regexp"
 	"slices"
+	"time"
 
 	"github.com/goccy/go-yaml/ast"
 
@@ -26,8 +27,7 @@ func (p *parse) nameStep(s *lab.Step, n ast.Node) {
 }
 
 // checkPeriod refuses an expectation about a fault or a step that the drill doesn't have.
-func (p *parse) checkPeriod(n ast.Node, e lab.Expect) {
-	name := e.Period()
+func (p *parse) checkPeriod(n ast.Node, e lab.Expect, name string) {
 	isKnown := p.names[name] != 0 || p.stepNames[name] != 0 || name == string(lab.PeriodBefore)
 	if name == "" || isKnown || p.unnamed {
 		return
@@ -36,8 +36,22 @@ func (p *parse) checkPeriod(n ast.Node, e lab.Expect) {
 	p.Bad(n, "%s: no step injects a fault named %q or has `as: %[2]s`%s", e.Text, name, SuggestWord(name, names))
 }
 
+// checkReference refuses a limit such as "2x before" that names no other period.
+func (p *parse) checkReference(n ast.Node, e lab.Expect, d *lab.Drill) {
+	if e.Reference == "" {
+		return
+	}
+	p.checkPeriod(n, e, e.Reference)
+	if FindQuantity(d, e).Period == e.Reference {
+		p.Bad(n, "%s: compares %s with itself. Name another period on one side", e.Text, e.Reference)
+	}
+}
+
 // checkObjective refuses rto and rpo where nothing would measure them.
 func (p *parse) checkObjective(n ast.Node, e lab.Expect, d *lab.Drill) {
+	if e.Term == "new-leader" && e.Arg == "" && len(p.names) == 0 {
+		p.Bad(n, "%s: needs a `break` step, from which the time counts. Or name a step: new-leader.NAME", e.Text)
+	}
 	if e.Term != "rto" && e.Term != "rpo" {
 		return
 	}
@@ -52,4 +66,16 @@ func (p *parse) checkObjective(n ast.Node, e lab.Expect, d *lab.Drill) {
 	case d.Load != nil && d.Load.Probe == 0:
 		p.Bad(n, "%s: nothing measures it. Remove `probe: 0` from `load`", e.Text)
 	}
+}
+
+// findTimeBefore returns the warm-up that gives a limit such as "2x before" enough requests to compare with.
+func findTimeBefore(d *lab.Drill) (warmup time.Duration) {
+	const shortest, longest = 2 * time.Second, time.Minute
+	for _, e := range ListTerms(d) {
+		if e.Reference == string(lab.PeriodBefore) {
+			needed := time.Duration(lab.CountNeededSamples(cmp.Or(e.Quantile(), 1)))
+			warmup = max(warmup, shortest, min(2*needed*d.Load.Probe, longest))
+		}
+	}
+	return warmup
 }

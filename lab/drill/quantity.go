@@ -7,7 +7,7 @@ import (
 	"strings"
 )
 
-// ParseQuantity reads a value in the Unit of a lab.ExpectTerm. It returns seconds, bytes, a share from 0 to 1, or a number.
+// ParseQuantity reads a value in the unit that has this lab.Unit.Symbol. It returns seconds, bytes, a share from 0 to 1, or a number.
 func ParseQuantity(text, unit string) (float64, error) {
 	switch unit {
 	case "s":
@@ -21,6 +21,9 @@ func ParseQuantity(text, unit string) (float64, error) {
 		return float64(size), err
 	case "%":
 		return parseFailedShare(text)
+	case "/s":
+		rate, err := parseRate(text)
+		return float64(rate), err
 	}
 	return parseFinite(text)
 }

@@ -126,18 +126,22 @@ func findDuration(f Field) *time.Duration {
 	return d
 }
 
-// stretchExpectations makes the times in expectations n times as long.
+// stretchExpectations makes the times in expectations n times as long, and the rates as much lower.
 func stretchExpectations(all []lab.Expect, n int) {
 	for i, e := range all {
-		if lab.ExpectTerms[e.Term].Unit != "s" {
-			continue
-		}
-		e.Value *= float64(n)
 		term := e.Term
 		if e.Arg != "" {
 			term += "." + e.Arg
 		}
-		e.Text = fmt.Sprintf("%s %s %s", term, e.Op, time.Duration(e.Value*float64(time.Second)))
+		switch unit := lab.FindTerm(e.Term).Unit; {
+		case e.Reference != "":
+		case unit == lab.UnitSeconds:
+			e.Value *= float64(n)
+			e.Text = fmt.Sprintf("%s %s %s", term, e.Op, time.Duration(e.Value*float64(time.Second)))
+		case unit == lab.UnitPerSecond:
+			e.Value /= float64(n)
+			e.Text = fmt.Sprintf("%s %s %.6g/s", term, e.Op, e.Value)
+		}
 		all[i] = e
 	}
 }

@@ -2,7 +2,6 @@ package judge
 
 import (
 	"cmp"
-	"math"
 	"slices"
 
 	"github.com/etcdrill/etcdrill/lab"
@@ -199,20 +198,24 @@ func (m *memberRecord) mayBeRestored(cluster string) bool {
 	return false
 }
 
-// measureElections decides an expectation only if each possible count gives the same answer.
-func measureElections(e lab.Expect, count *lab.ElectionCount) (string, lab.Verdict) {
+func (c *evaluation) measureElections(_ lab.Quantity, p period) lab.Measurement {
+	count := c.countElectionsIn(p)
 	if count == nil {
-		return "no leader was ever seen", lab.Error
+		return notMeasured("no leader was ever seen")
 	}
-	least, most := float64(count.AtLeast), math.Inf(1)
+	m := boundElections(*count)
+	if m.AtMost == nil || *m.AtMost > m.AtLeast {
+		m.Doubt = "an exact count needs each member's whole log, at log level info"
+	}
+	return m
+}
+
+func boundElections(count lab.ElectionCount) lab.Measurement {
+	m := lab.Measurement{AtLeast: float64(count.AtLeast)}
 	if count.AtMost != nil {
-		most = float64(*count.AtMost)
+		m.AtMost = new(float64(*count.AtMost))
 	}
-	nearest := min(max(math.Round(e.Value), least), most)
-	if e.Met(least) != e.Met(most) || e.Met(least) != e.Met(nearest) {
-		return count.String() + "; an exact count needs each member's whole log, at log level info", lab.Inconclusive
-	}
-	return count.String(), compare(e, least)
+	return m
 }
 
 // addRoles gives the members their terms. failedAt is the time of s.atFailure.

@@ -173,7 +173,8 @@ func TestARecordCountsEachThingOnce(t *testing.T) {
 	c := newBareEvaluation(t, "")
 	c.watched.Watchers = 1
 	c.watched.Orders = o
-	check("a violation counts, whoever has asked for watchers", ruletest.Show(c.measureWatch(lab.Expect{Standard: true})), "fail")
+	c.ran = true
+	check("a violation counts, whoever has asked for watchers", c.checkExpectation(lab.Expect{Term: "watch", Standard: true}).Verdict, "fail")
 }
 
 func TestOnlyWritesOverruleWrites(t *testing.T) {

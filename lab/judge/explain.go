@@ -17,17 +17,16 @@ import (
 const mostNamed = 4
 
 // explainExpectation adds the explanation of a failure, and says whether the machine may have spoilt the figure.
-func (c *evaluation) explainExpectation(e lab.Expect, rep *lab.ExpectReport) {
-	p, _ := c.findPeriod(e.Period())
+func (c *evaluation) explainExpectation(rep *lab.ExpectReport) {
+	p, _ := c.findPeriod(rep.Measurement.Period)
 	spans := p.spans
 	if rep.Verdict == lab.Fail && c.story.run.Drill != nil {
-		x := c.locate(e)
+		x := c.locate(*rep)
 		c.addCircumstances(x, "")
 		rep.Explanation = x
 		spans = []lab.Span{{Start: x.Start, End: x.End}}
 	}
-	dependsOnSpeed := !isAboutData(e.Text) && !slices.Contains([]string{"memory", "rpo", "exits"}, e.Term)
-	if dependsOnSpeed && rep.Verdict != lab.Error {
+	if lab.FindTerm(rep.Measurement.Term).Topic == lab.AboutSpeed && rep.Verdict != lab.Error {
 		rep.Overload = c.metrics.FindOverload(spans...)
 	}
 }

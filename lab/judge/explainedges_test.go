@@ -14,10 +14,42 @@ import (
 	"github.com/etcdrill/etcdrill/lab/metrics"
 )
 
+// newBareEvaluation is that of a run of 20 s in which nothing is measured yet. A gap of up to 1.25 s is usual.
+func newBareEvaluation(t *testing.T, ops string) *evaluation {
+	r := newRuleRun(t).with(ops)
+	c := &evaluation{steps: budgetSteps, story: &story{run: *r.info, duration: 20}, history: newHistory(r.ops), run: &Run{}}
+	c.outages.Longest.NoWrites = &lab.OutageLength{AtMost: new(0.25)}
+	return c
+}
+
+func spanOf(start, end float64) lab.Span { return lab.Span{Start: start, End: end} }
+
+func periodOf(kind lab.PeriodKind, start, end float64) period {
+	return period{name: "f", kind: kind, spans: []lab.Span{spanOf(start, end)}}
+}
+
+func healedFault(name string, start, end float64) lab.FaultReport {
+	return lab.FaultReport{Name: name, Kind: name, Start: start, Heal: &end, Healed: &end}
+}
+
+func writeOutage(start, end float64, fault string) lab.Outage {
+	return lab.Outage{Kind: "write", Start: start, End: end, Duration: end - start, During: fault}
+}
+
+func passedStep(kind, name, as string, start, end float64) lab.StepReport {
+	return lab.StepReport{Index: "1", Kind: kind, Name: name, As: as, Start: start, Duration: end - start, Verdict: lab.Pass}
+}
+
+// locateTerm finds where an upper limit of 1 has failed.
+func locateTerm(c *evaluation, term, arg string) *lab.Explanation {
+	q := lab.Expect{Term: term, Arg: arg}.Quantity([]string{"p"})
+	return c.locate(lab.ExpectReport{Measurement: lab.Measurement{Quantity: q}, Op: "<", Limit: 1})
+}
+
 func TestAFailureIsLocatedWhereItWasWorst(t *testing.T) {
 	check := ruletest.Phrases(t)
 	c := newBareEvaluation(t, instantOps("put k=a @2", 3, 4))
-	locate := func(term, arg string) any { return c.locate(lab.Expect{Term: term, Arg: arg, Op: "<"}) }
+	locate := func(term, arg string) any { return locateTerm(c, term, arg) }
 	const wholeRun = "^{End:20}"
 	for _, term := range []string{"outage", "failed", "elections", "rto", "lost", "linearizable", "resurrected"} {
 		check("nothing stands out for "+term, locate(term, ""), wholeRun)
@@ -31,7 +63,7 @@ func TestAFailureIsLocatedWhereItWasWorst(t *testing.T) {
 	check("reads have their own", locate("read-outage", ""), wholeRun)
 	check("a recovery", locate("rto", ""), "End:7}")
 	for _, op := range []string{">", ">="} {
-		check("too little has no place", c.locate(lab.Expect{Term: "outage", Op: op}), wholeRun)
+		check("too little has no place", c.locate(lab.ExpectReport{Op: op}), wholeRun)
 	}
 	c.losses.all = []int32{0, 1}
 	check("lost writes, and the outage that follows", locate("lost", ""), "Start:3 End:7", "the last 1.00s before an outage")
@@ -54,8 +86,8 @@ func TestAFailureIsLocatedWhereItWasWorst(t *testing.T) {
 
 	both := lab.Span{Start: 8, End: 9, Targets: []string{"a", "b"}}
 	c.story.probes = []lab.ProbeReport{{Name: "p", Outages: []lab.Span{spanOf(1, 3), spanOf(4, 6)}, Overlaps: []lab.Span{both}}}
-	check("the outage of a probe", c.locateProbe(lab.Expect{Term: "outage"}, "p", ""), "^{Start:1 End:3}")
-	check("its overlap", c.locateProbe(lab.Expect{Term: "overlap"}, "p", ""), "Start:8", "held for a and b")
+	check("the outage of a probe", locate("outage", "p"), "^{Start:1 End:3}")
+	check("its overlap", locate("overlap", "p"), "Start:8", "held for a and b")
 }
 
 func TestBadRequestsAreLocatedByTheirLargestBurst(t *testing.T) {
@@ -63,10 +95,10 @@ func TestBadRequestsAreLocatedByTheirLargestBurst(t *testing.T) {
 	c := newBareEvaluation(t, instantOps("put k c-1 ! :full", 3, 4, 7, 8)+"put k c-1 ? :late 10000-12000; get k ? 1000-1000;"+
 		"put k c-1 14000-15000; get k c-2 16000-18000; put k 17000-19000")
 	c.history.memberNames = slices.Repeat([]string{"m1"}, len(c.history.senders))
-	locate := func(term string) any { return c.locate(lab.Expect{Term: term, Op: "<", Value: 1}) }
+	locate := func(term string) any { return locateTerm(c, term, "") }
 	check("failed probes", locate("failed"), "Start:3 End:4", "5 requests failed: all through m1", "includes 3 at other", "error: full")
 	check("writes without an answer", locate("unknown"), "Start:10 End:10", "1 write got no answer: 1 through m1", "!other times")
-	check("slow writes that count", locate("latency"), "Start:14 End:14", "1 write took")
+	check("slow writes that count", locate("latency"), "Start:10 End:10", "2 writes took")
 }
 
 func TestAnExplanationHasOnlyWhatHappenedAtItsTime(t *testing.T) {
@@ -114,8 +146,8 @@ func TestAnOverloadExcusesNoLoss(t *testing.T) {
 	c := newBareEvaluation(t, "")
 	c.metrics = metrics.Record{{T: 20, Seconds: 20, Machine: &metrics.Machine{Busy: 1}}}
 	for _, term := range []string{"outage", "lost", "rpo"} {
-		rep := lab.ExpectReport{Verdict: lab.Fail}
-		c.explainExpectation(lab.Expect{Text: term + " == 0", Term: term}, &rep)
+		rep := lab.ExpectReport{Verdict: lab.Fail, Measurement: lab.Measurement{Quantity: lab.Quantity{Term: term}}}
+		c.explainExpectation(&rep)
 		check(term, rep.Overload != "", fmt.Sprint(term == "outage"))
 	}
 }

@@ -10,13 +10,11 @@ import (
 	"github.com/etcdrill/etcdrill/lab"
 )
 
-// fewestSamples is how many requests any percentile or share needs.
-const fewestSamples = 10
-
 // tally sums up some requests.
 type tally struct {
 	writes, reads   *LatencyMeter
 	probes, clients lab.RequestCount
+	abandoned       int // Clients gave up on these at their default timeout, so they don't count as failed.
 }
 
 func newTally(d *lab.Drill) *tally {
@@ -34,7 +32,10 @@ func (t *tally) add(r Request) {
 		count = &t.clients
 	}
 	count.Sent++
-	if r.Outcome != lab.OK {
+	switch {
+	case t.writes.isAbandoned(r):
+		t.abandoned++
+	case r.Outcome != lab.OK:
 		count.Failed++
 	}
 }
@@ -50,26 +51,35 @@ func (t *tally) meter(kind string) *LatencyMeter {
 // But only the clients have the drill's timeout and size of values, so they count if they fared much worse.
 func (t *tally) countRequests() lab.RequestCount {
 	areClientsWorse := t.clients.FailedShare() > 2*t.probes.FailedShare()
-	areTelling := t.clients.Sent >= fewestSamples || t.probes.Failed == 0
+	areTelling := t.clients.Sent >= lab.FewestSamples || t.probes.Failed == 0
 	if t.probes.Sent == 0 || areClientsWorse && areTelling {
 		return t.clients
 	}
 	return t.probes
 }
 
-// tallyPeriod sums up the requests of a period, and those through each member.
-func (c *evaluation) tallyPeriod(p period) (all *tally, byMember map[string]*tally) {
-	d := c.story.run.Drill
-	all, byMember = newTally(d), map[string]*tally{}
+// tallyAll sums up the requests of a period. It keeps the last result, because the terms of one period are measured in a row.
+func (c *evaluation) tallyAll(p period) *tally {
+	if c.lastTally == nil || !c.tallied.equals(p) {
+		c.tallied, c.lastTally = p, newTally(c.story.run.Drill)
+		for _, r := range c.history.sentIn(p) {
+			c.lastTally.add(r)
+		}
+	}
+	return c.lastTally
+}
+
+// tallyMembers sums up the requests of a period through each member.
+func (c *evaluation) tallyMembers(p period) map[string]*tally {
+	byMember := map[string]*tally{}
 	for _, r := range c.history.sentIn(p) {
-		all.add(r)
 		if byMember[r.Member] == nil {
-			byMember[r.Member] = newTally(d)
+			byMember[r.Member] = newTally(c.story.run.Drill)
 		}
 		byMember[r.Member].add(r)
 	}
 	delete(byMember, "")
-	return all, byMember
+	return byMember
 }
 
 // reportPeriods returns nothing if the time before is the whole run.
@@ -80,8 +90,8 @@ func (c *evaluation) reportPeriods() (all []lab.Period) {
 	for _, p := range c.periods {
 		reported := lab.Period{Name: p.name, Kind: p.kind, Figures: c.measureFigures(p)}
 		if len(p.spans) > 1 {
-			for span := range slices.Chunk(p.spans, 1) {
-				reported.Rounds = append(reported.Rounds, c.measureFigures(period{name: p.name, kind: p.kind, spans: span}))
+			for _, round := range p.listRounds() {
+				reported.Rounds = append(reported.Rounds, c.measureFigures(round))
 			}
 		}
 		all = append(all, reported)
@@ -90,17 +100,17 @@ func (c *evaluation) reportPeriods() (all []lab.Period) {
 }
 
 func (c *evaluation) measureFigures(p period) lab.Figures {
-	all, byMember := c.tallyPeriod(p)
+	all := c.tallyAll(p)
 	return lab.Figures{
 		Start:     p.extent().Start,
 		End:       p.extent().End,
 		Writes:    all.writes.Summary(),
 		Reads:     all.reads.Summary(),
 		Requests:  all.countRequests(),
-		NoWrites:  c.findLongestOutage(p, "write"),
-		NoReads:   c.findLongestOutage(p, "read"),
+		NoWrites:  c.findLongestOutage(p, "write", ""),
+		NoReads:   c.findLongestOutage(p, "read", ""),
 		Elections: c.countElectionsIn(p),
-		Worse:     findWorseMembers(byMember),
+		Worse:     findWorseMembers(c.tallyMembers(p)),
 		Overload:  c.metrics.FindOverload(p.spans...),
 	}
 }
@@ -141,7 +151,7 @@ func newFailureYardstick(margin float64) yardstick {
 			return estimate{low: count.FailedShare(), high: count.FailedShare(), samples: count.Sent}
 		},
 		describe: func(worse, best *tally) string {
-			return fmt.Sprintf("%s failed, against %s", describeCount(countAlike(worse)), FormatShare(countAlike(best).FailedShare()))
+			return fmt.Sprintf("%s failed, against %s", describeCount(countAlike(worse)), lab.FormatShare(countAlike(best).FailedShare()))
 		},
 	}
 }
@@ -171,7 +181,7 @@ func findWorseMembers(byMember map[string]*tally) (worse []lab.WorseMember) {
 		for _, name := range names {
 			e := y.measure(byMember[name])
 			isNamed := slices.ContainsFunc(worse, func(w lab.WorseMember) bool { return w.Name == name })
-			if e.samples < fewestSamples || isNamed { // The few answers of a failing member are no standard for the others.
+			if e.samples < lab.FewestSamples || isNamed { // The few answers of a failing member are no standard for the others.
 				continue
 			}
 			estimates[name] = e

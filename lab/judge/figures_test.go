@@ -107,7 +107,7 @@ func TestEachPeriodHasItsOwnFigures(t *testing.T) {
 		"latency.p99.short < 200ms": "inconclusive 1.0ms of 20 writes, 0% unanswered; it takes 100",
 		"latency.p95.short < 200ms": "pass",
 		"latency.p99.slow < 200ms":  "fail",
-		"latency.p99.slow > 200ms":  "inconclusive",
+		"latency.p99.slow > 400ms":  "inconclusive",
 		"latency.max.instant < 1s":  "inconclusive",
 		"failed.cut < 1%":           "fail 33.3% (100 of 300 requests)",
 		"failed.long < 1%":          "pass 0%",
@@ -130,10 +130,16 @@ func TestEachPeriodHasItsOwnFigures(t *testing.T) {
 	}
 }
 
-func TestClientsThatTimeOutCountAlthoughProbesWait(t *testing.T) {
+func TestClientsThatTimeOutHaveFailedOnlyAtTheDrillsOwnTimeout(t *testing.T) {
 	r := newProbedRun(nil)
 	r.ops = append(r.ops, repeatPuts(20, 1, time.Second, lab.Unknown)...)
 	r.expect(t, map[string]string{"failed < 1%": "fail 100% (20 of 20 client requests)"})
+
+	load := r.Events[0].Run.Drill.Load
+	load.Timeout, load.EtcdTimeoutFor = time.Second, lab.OnlyProbes // The drill sets no timeout.
+	r.expect(t, map[string]string{"failed < 1%": "pass 0% (0 of 1,200 requests)"})
+	load.Size = 1 << 20
+	r.expect(t, map[string]string{"failed < 1%": "inconclusive 0% to 100%", "failed == 0": "inconclusive", "unanswered < 1%": "inconclusive"})
 }
 
 func TestClientsThatAreRefusedQuicklyDontInflateTheShare(t *testing.T) {
@@ -199,13 +205,13 @@ func TestMemoryNeedsEveryScrape(t *testing.T) {
 		{T: 6, Seconds: 1, Member: "m1", Gauges: map[string]float64{metrics.Memory: 1 << 20}},
 		{T: 12, Seconds: 5, Member: "m1", TimedOut: true},
 	}
-	r.expect(t, map[string]string{"memory < 1GiB": "fail 2GiB on m1", "memory.f < 1GiB": "pass 1MiB", "memory < 3GiB": "inconclusive"})
+	r.expect(t, map[string]string{"memory < 1GiB": "fail at least 2GiB on m1", "memory.f < 1GiB": "pass 1MiB", "memory < 3GiB": "inconclusive"})
 	r.Metrics[2] = metrics.Sample{T: 12, Machine: &metrics.Machine{}}
 	r.expect(t, map[string]string{"memory < 3GiB": "inconclusive"})
 	r.Events = append(r.Events, lab.Event{T: 6.5, Kind: lab.EventStatus, Status: &lab.Status{Name: "m1"}})
 	r.expect(t, map[string]string{"memory < 3GiB": "pass"})
 	r.addLeader(1, "m2", 3)
-	r.expect(t, map[string]string{"memory.f < 1GiB": "inconclusive 1MiB on m1, but scrapes of m2"})
+	r.expect(t, map[string]string{"memory.f < 1GiB": "inconclusive at least 1MiB on m1; scrapes of m2"})
 }
 
 func TestAFailureSaysWhenDuringWhatAndWhere(t *testing.T) {

@@ -107,28 +107,29 @@ func (c *evaluation) measureDataLoss(a lab.Acceptance) *lab.OutageLength {
 	return loss
 }
 
-func (c *evaluation) weighRevisionBack() (string, lab.Verdict) {
-	if c.gameDay != nil && slices.Contains(c.gameDay.Tolerated, lab.MistakeRevisionBack) {
-		return "accepted: " + c.setback.revisionBack, lab.Skipped
+const notRecovered = "the cluster was not proved to have recovered"
+
+func (c *evaluation) measureAcceptedRTO() lab.Measurement {
+	switch g := c.gameDay; {
+	case g == nil || g.HealthyAt.IsZero():
+		return notMeasured(notRecovered)
+	case isLeftInEffect(g):
+		handedBack := g.HealthyAt.Sub(c.story.started).Seconds()
+		return lab.Measurement{AtLeast: max(0, handedBack-g.DisasterAt), IsEndless: true, Text: "the disaster was never repaired"}
+	default:
+		return exactly(*g.RecoverySeconds)
 	}
-	return c.setback.revisionBack, lab.Fail
 }
 
-func (c *evaluation) measureObjective(e lab.Expect) (string, lab.Verdict) {
-	g := c.gameDay
-	switch {
-	case !c.hasAcceptance():
-		return c.measureOwnObjective(e)
+func (c *evaluation) measureAcceptedRPO() lab.Measurement {
+	switch g := c.gameDay; {
 	case g == nil || g.HealthyAt.IsZero():
-		return "the cluster was not proved to have recovered", lab.Error
-	case e.Term == "rto" && isLeftInEffect(g):
-		return "the disaster was never repaired", lab.Fail
-	case e.Term == "rto":
-		return lab.FormatSeconds(*g.RecoverySeconds, ""), compare(e, *g.RecoverySeconds)
+		return notMeasured(notRecovered)
 	case g.DataLoss == nil:
-		return "the loss is not that of a period", lab.Inconclusive
+		return lab.Measurement{Text: "the loss is not that of a period"}
+	default:
+		return lab.Measurement{AtLeast: g.DataLoss.AtLeast, AtMost: g.DataLoss.AtMost, Text: g.DescribeDataLoss()}
 	}
-	return g.DescribeDataLoss(), compareLength(e, g.DataLoss)
 }
 
 func isDisaster(e lab.Event) bool {

@@ -6,6 +6,7 @@ import (
 	"math"
 	"runtime"
 	"slices"
+	"strings"
 
 	"github.com/etcdrill/etcdrill/lab"
 )
@@ -27,6 +28,9 @@ type history struct {
 
 	memberNames            []string // of each sender
 	firstCall, longestWait int64    // among returned
+	lastCall               int64    // of clients and probes
+
+	isRejection map[text]bool // for each error
 
 	// What clients, probes and the closer asked for, in the order of the answers.
 	returned []int32
@@ -69,7 +73,7 @@ type reader struct {
 // readHistory reads twice: first what clients did, and then what watchers saw of it. An event
 // that shows what a client was told takes a few bytes, and there are several for each write.
 func readHistory(all scan) (*history, error) {
-	r := &reader{history: &history{texts: newTexts()}, keyIDs: map[text]int32{}, senderIDs: map[sender]form{}}
+	r := &reader{history: &history{texts: newTexts(), isRejection: map[text]bool{}}, keyIDs: map[text]int32{}, senderIDs: map[sender]form{}}
 	watched := false
 	err := all(func(o *lab.Op) error {
 		r.end = max(r.end, o.Return)
@@ -146,7 +150,7 @@ func (r *reader) add(o *lab.Op) (i int32) {
 		r.prev.add(i, r.texts.add(o.Prev))
 	}
 	if o.Error != "" {
-		r.err.add(i, r.texts.add(o.Error))
+		r.addError(i, o.Error)
 	}
 	if i%partSize == 0 {
 		r.parts = append(r.parts, make([]op, 0, partSize))
@@ -156,6 +160,23 @@ func (r *reader) add(o *lab.Op) (i int32) {
 	r.count++
 	return i
 }
+
+func (r *reader) addError(i int32, message string) {
+	x := r.texts.add(message)
+	r.err.add(i, x)
+	if _, isKnown := r.isRejection[x]; !isKnown {
+		r.isRejection[x] = isRejection(message)
+	}
+}
+
+// isRejection reads the words of gRPC and etcd. An error that has neither is the client's own, which has given up.
+func isRejection(message string) bool {
+	has := func(words string) bool { return strings.Contains(message, words) }
+	isTimeout := slices.ContainsFunc([]string{"timed out", "deadline exceeded", "DeadlineExceeded", "Canceled"}, has)
+	return (has("rpc error:") || has("etcdserver:")) && !isTimeout
+}
+
+func (h *history) wasRejected(i int32) bool { return h.isRejection[h.err.of(i)] }
 
 func (r *reader) key(name string) int32 {
 	x := r.texts.add(name)

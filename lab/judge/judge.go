@@ -89,7 +89,6 @@ type evaluation struct {
 	lapse        string   // why a fault may not have lasted
 	full         *float64 // when the load ended at its limit, before the drill did
 	outages      Outages
-	latency      map[string]*LatencyMeter
 	losses       Losses
 	orders       Orders
 	watched      Watched
@@ -104,6 +103,14 @@ type evaluation struct {
 	gameDay      *lab.GameDayReport // nil unless a repair was judged
 
 	reached float64 // by the clients before the first fault, in operations per second
+
+	// These keep what several measurements need.
+	measured   map[lab.Quantity]lab.Measurement
+	expected   []lab.Quantity
+	memory     *metrics.Graph
+	unobserved map[string]float64
+	tallied    period
+	lastTally  *tally
 }
 
 func (c *evaluation) measureAll(ctx context.Context) {
@@ -116,7 +123,6 @@ func (c *evaluation) measureAll(ctx context.Context) {
 		s.faults[i].LongestOutages = c.outages.Faults[i]
 	}
 	c.acked, c.vague, c.undone = AckedWrites(h), UnknownWrites(h), countTakenBack(h, s.returns, s.resets...)
-	c.latency = measureLatencies(s.run.Drill, h)
 	c.reached = roundRate(Reached(h, s.firstBreak()))
 	h.collectGarbage()
 	c.judgeLives(ctx)
@@ -183,6 +189,7 @@ func (c *evaluation) report() *lab.Report {
 		Duration:      s.duration,
 		Interrupted:   s.interrupted,
 		Steps:         s.steps,
+		Measurements:  c.listMeasurements(),
 		Faults:        s.faults,
 		Outages:       c.outages.List,
 		Ops:           c.ops,
@@ -191,7 +198,7 @@ func (c *evaluation) report() *lab.Report {
 		UnknownWrites: c.vague,
 		UndoneWrites:  c.undone,
 		Linearizable:  "unknown",
-		Latency:       summarizeLatencies(c.latency),
+		Latency:       c.summarizeLatencies(),
 		ProbeWrites:   countProbeWrites(c.history),
 		PeakMemory:    c.reportPeakMemory(),
 		Periods:       c.reportPeriods(),
@@ -217,6 +224,7 @@ func (c *evaluation) report() *lab.Report {
 	if d := s.run.Drill; d != nil {
 		rep.Drill, rep.Title, rep.Why, rep.Tags = d.Name, d.Title, d.Why, d.Tags
 		rep.Setting = d.Cluster.Setting()
+		rep.IsBalanced = d.Load != nil && d.Load.IsBalanced()
 		promises = drill.ListExpectations(d)
 		restored := len(s.returns) > s.returned || len(c.restores) > 0
 		limitsRestore := func(e lab.Expect) bool { return e.Term == "undone" || e.Term == "rpo" && !c.hasAcceptance() }
@@ -255,7 +263,7 @@ func (c *evaluation) report() *lab.Report {
 	rep.Picture = c.picture()
 	for _, e := range promises {
 		checked := c.checkExpectation(e)
-		c.explainExpectation(e, &checked)
+		c.explainExpectation(&checked)
 		rep.Expect = append(rep.Expect, checked)
 	}
 	c.explainSteps(rep.Steps)
@@ -406,7 +414,7 @@ func (c *evaluation) verdict(rep *lab.Report) (lab.Verdict, string) {
 	}
 	// On a machine that is too slow, findings about time and behaviour in time
 	// say nothing about etcd; lost data does.
-	if worst == lab.Fail && c.isTooSlow() && !slices.ContainsFunc(rep.Expect, func(e lab.ExpectReport) bool { return e.Verdict == lab.Fail && isAboutData(e.Text) }) {
+	if worst == lab.Fail && c.isTooSlow() && !slices.ContainsFunc(rep.Expect, showsDamage) {
 		worst = lab.Error
 	}
 	// What is seen of a lab that broke under its drill says nothing about etcd.
@@ -419,10 +427,8 @@ func (c *evaluation) verdict(rep *lab.Report) (lab.Verdict, string) {
 	return lab.Pass, countPassed(rep)
 }
 
-// isAboutData tells promises about data from promises about time.
-func isAboutData(text string) bool {
-	term, _, _ := strings.Cut(strings.Fields(text + " ")[0], ".")
-	return slices.Contains([]string{"lost", "undone", "resurrected", "linearizable", "revisions", "watch"}, term)
+func showsDamage(e lab.ExpectReport) bool {
+	return e.Verdict == lab.Fail && lab.FindTerm(e.Measurement.Term).Topic == lab.AboutData
 }
 
 func (c *evaluation) describeUnmet(e lab.ExpectReport) string {

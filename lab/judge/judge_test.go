@@ -155,7 +155,7 @@ func TestRecordedJournals(t *testing.T) {
 		"not-bitten":    {errd, not{}, "fault first had no effect"},
 		"not-gone":      {errd, not{}, "cannot start m1"},
 		"no-lab":        {errd, nil, "could not bring the lab up"},
-		"no-such-fault": {errd, not{"outage.second < 2s": errd}, "fault second was never injected"},
+		"no-such-fault": {errd, not{"outage.second < 2s": errd}, "the drill never got to second"},
 		"step-failed":   {fail, not{}, "want accepted, got refused"},
 		"too-long":      {fail, not{"outage.first < 300ms": fail}, "outage.first < 300ms: measured 750ms"},
 		"skipped":       {skip, nil, "not offered by this driver"},

@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"fmt"
 	"math"
-	"slices"
 	"time"
 
 	"github.com/etcdrill/etcdrill/lab"
@@ -18,20 +17,32 @@ import (
 type LatencyMeter struct {
 	load lab.LoadSpec
 	// ownTimeout is the drill's timeout if it ends requests that etcd might still answer, and otherwise 0.
-	ownTimeout      time.Duration
-	probes, clients latencies
+	ownTimeout time.Duration
+	// hangsAfter is the wait from which a request without an answer has hung.
+	hangsAfter      time.Duration
+	probes, clients requestTimes
+}
+
+// requestTimes are the requests of one kind of sender. The sums are those of their weights.
+type requestTimes struct {
+	latencies
+	count      int
+	unanswered float64
+	abandoned  float64 // This is the part of unanswered that the clients' default timeout has ended.
 }
 
 // NewLatencyMeter returns an empty meter for the load of a drill, which may be nil.
 func NewLatencyMeter(d *lab.Drill) *LatencyMeter {
 	m := &LatencyMeter{}
-	if d == nil || d.Load == nil {
-		return m
+	timeout := time.Second
+	if d != nil && d.Load != nil {
+		m.load = *d.Load
+		timeout = min(cmp.Or(m.load.Timeout, timeout), d.Cluster.RequestTimeout())
+		if m.load.EtcdTimeoutFor == "" && m.load.Timeout < d.Cluster.RequestTimeout() {
+			m.ownTimeout = m.load.Timeout
+		}
 	}
-	m.load = *d.Load
-	if m.load.EtcdTimeoutFor == "" && m.load.Timeout < d.Cluster.RequestTimeout() {
-		m.ownTimeout = m.load.Timeout
-	}
+	m.hangsAfter = timeout * 9 / 10 // The timer starts a moment before the request.
 	return m
 }
 
@@ -43,24 +54,41 @@ func (m *LatencyMeter) Measures(r Request) bool {
 	return r.Client == lab.ClientWriteProbe || r.Client == lab.ClientReadProbe
 }
 
+func (m *LatencyMeter) hasHung(r Request) bool {
+	return r.Outcome != lab.OK && !r.WasRejected && time.Duration(r.Return-r.Call) >= m.hangsAfter
+}
+
+// isAbandoned tells whether a client gave up at a timeout that the drill hasn't set. etcd might still have answered.
+func (m *LatencyMeter) isAbandoned(r Request) bool {
+	return r.Client > 0 && m.load.EtcdTimeoutFor == lab.OnlyProbes && m.hasHung(r)
+}
+
+// promptError is the time within which an error is a failure alone, and no wait.
+const promptError = 100 * time.Millisecond
+
 // Add takes a request, and ignores one that doesn't count.
 func (m *LatencyMeter) Add(r Request) {
 	if !m.Measures(r) {
 		return
 	}
 	took := time.Duration(r.Return - r.Call)
-	to, weight := &m.probes, uint32(1)
+	to, sample := &m.probes, latencySample{took: microseconds(took), weight: 1}
 	if r.Client > 0 {
-		to, weight = &m.clients, microseconds(m.findTurn(took, r.Outcome))
+		to, sample.weight = &m.clients, microseconds(m.findTurn(took, r.Outcome))
 	}
-	if r.Outcome == lab.OK {
-		to.samples = append(to.samples, latencySample{took: microseconds(took), weight: weight})
-		to.answered += float64(weight)
+	to.count++
+	switch {
+	case r.Outcome == lab.OK:
+		to.acked.add(sample)
 		return
+	case m.hasHung(r):
+		to.hung.add(sample)
+	case took > promptError:
+		to.late.add(sample)
 	}
-	to.unanswered += float64(weight)
-	if m.ownTimeout > 0 && took >= m.ownTimeout*9/10 { // The timer starts a moment before the request.
-		to.abandoned += float64(weight)
+	to.unanswered += float64(sample.weight)
+	if m.isAbandoned(r) {
+		to.abandoned += float64(sample.weight)
 	}
 }
 
@@ -79,131 +107,82 @@ func microseconds(d time.Duration) uint32 {
 	return uint32(min(max(d.Microseconds(), 1), math.MaxUint32))
 }
 
-// Summary has the figures of all requests so far. It is zero without any.
+// Summary has the figures of the acknowledged requests so far. It is zero without any.
 func (m *LatencyMeter) Summary() lab.Latency {
+	_, unanswered := m.boundUnanswered()
 	return lab.Latency{
 		Count:      m.count(),
 		P50:        m.quantile(0.5),
 		P95:        m.quantile(0.95),
 		P99:        m.quantile(0.99),
 		Max:        m.quantile(1),
-		Unanswered: max(m.probes.unansweredShare(), m.clients.unansweredShare()),
+		Unanswered: unanswered,
 	}
 }
 
-func (m *LatencyMeter) count() int { return len(m.probes.samples) + len(m.clients.samples) }
+// AtLeast returns the lower bound of a quantile, in which a request that hung counts with its wait.
+func (m *LatencyMeter) AtLeast(q float64) float64 {
+	ofProbes, _ := m.probes.bound(q)
+	ofClients, _ := m.clients.bound(q)
+	return max(ofProbes, ofClients)
+}
 
+func (m *LatencyMeter) count() int { return len(m.probes.acked.samples) + len(m.clients.acked.samples) }
+
+// quantile leaves out the requests that were not acknowledged.
 func (m *LatencyMeter) quantile(q float64) float64 {
-	return max(m.probes.atWeight(q*m.probes.answered), m.clients.atWeight(q*m.clients.answered))
+	return max(m.probes.ofAcked(q), m.clients.ofAcked(q))
 }
 
-// worstQuantile is what a quantile could have been if the drill's own timeout had ended no request.
-func (m *LatencyMeter) worstQuantile(q float64) float64 {
-	worst := func(l *latencies) float64 { return l.atWeight(q * (l.answered + l.abandoned)) }
-	return max(worst(&m.probes), worst(&m.clients))
-}
-
-// latencies are the requests of one kind of sender. The sums are those of their weights.
-type latencies struct {
-	samples    []latencySample // acknowledged requests
-	answered   float64
-	unanswered float64
-	abandoned  float64 // the part of unanswered that the drill's own timeout has ended
-}
-
-type latencySample struct {
-	took   uint32 // microseconds
-	weight uint32
-}
-
-// atWeight returns the seconds within which requests of so much weight were acknowledged, or infinity.
-func (l *latencies) atWeight(weight float64) float64 {
-	if weight == 0 {
-		return 0
+func (m *LatencyMeter) boundUnanswered() (low, high float64) {
+	for _, r := range []*requestTimes{&m.probes, &m.clients} {
+		all := max(1, r.acked.weight+r.unanswered)
+		low = max(low, (r.unanswered-r.abandoned)/all)
+		high = max(high, r.unanswered/all)
 	}
-	slices.SortFunc(l.samples, func(a, b latencySample) int { return cmp.Compare(a.took, b.took) })
-	for _, s := range l.samples {
-		weight -= float64(s.weight)
-		if weight <= 0 {
-			return float64(s.took) / 1e6
-		}
-	}
-	return math.Inf(1)
+	return low, high
 }
 
-func (l *latencies) unansweredShare() float64 { return l.unanswered / max(1, l.answered+l.unanswered) }
-
-// measureLatencies returns a meter for each kind of request: write and read.
-func measureLatencies(d *lab.Drill, h *history) map[string]*LatencyMeter {
-	writes, reads := NewLatencyMeter(d), NewLatencyMeter(d)
-	for r := range h.requests {
-		if r.Write {
-			writes.Add(r)
-		} else {
-			reads.Add(r)
-		}
-	}
-	return map[string]*LatencyMeter{"write": writes, "read": reads}
-}
-
-// summarizeLatencies leaves out a kind of which no request was acknowledged.
-func summarizeLatencies(meters map[string]*LatencyMeter) map[string]lab.Latency {
+// summarizeLatencies returns the figures of the whole run. It leaves out a kind of which no request was acknowledged.
+func (c *evaluation) summarizeLatencies() map[string]lab.Latency {
+	wholeRun, _ := c.findPeriod("")
 	out := map[string]lab.Latency{}
-	for kind, m := range meters {
-		if l := m.Summary(); l.Count > 0 {
+	for _, kind := range []string{"write", "read"} {
+		if l := c.tallyAll(wholeRun).meter(kind).Summary(); l.Count > 0 {
 			out[kind] = l
 		}
 	}
 	return out
 }
 
-// weigh decides an expectation about the latency of a kind of request.
-func (m *LatencyMeter) weigh(e lab.Expect, kind string) (string, lab.Verdict) {
-	q := e.Quantile()
-	if q == 0 {
-		return fmt.Sprintf("%s.%s: expected a percentile such as p99, or max", e.Term, e.Arg), lab.Error
+func (c *evaluation) measureLatency(kind string) meter {
+	return func(q lab.Quantity, p period) lab.Measurement {
+		requests := c.tallyAll(p).meter(kind)
+		m := boundQuantile(q.Quantile(), &requests.probes.latencies, &requests.clients.latencies)
+		_, unanswered := requests.boundUnanswered()
+		switch {
+		case m.Samples == 0 && p.name == "":
+			return notMeasured("no %s was acknowledged", kind)
+		case m.Samples == 0: // The load did run, so these are too few samples.
+			return lab.Measurement{Text: fmt.Sprintf("no %s was acknowledged", kind)}
+		case m.Estimate != nil:
+		case m.AtMost == nil && requests.ownTimeout > 0:
+			m.Doubt = fmt.Sprintf("`timeout: %s` hides slower ones", requests.ownTimeout)
+		case m.AtMost != nil && unanswered > 0.5:
+			m.Estimate, m.AtMost, m.Doubt = new(m.AtLeast), nil, "most requests failed"
+		}
+		m.Text = fmt.Sprintf("%s of %s, %s unanswered", describeQuantile(m), lab.Counted(m.Samples, kind), lab.FormatShare(unanswered))
+		return m
 	}
-	all := m.Summary()
-	if all.Count == 0 {
-		return fmt.Sprintf("no %s was acknowledged", kind), lab.Error
-	}
-	measured := m.quantile(q)
-	text := fmt.Sprintf("%s of %s, %s unanswered", lab.FormatSeconds(measured, ""), lab.Counted(all.Count, kind), FormatShare(all.Unanswered))
-	needed := CountNeededSamples(q)
-	switch {
-	case all.Count < needed && !m.isHopeless(e, needed):
-		return text + adviseMoreSamples(needed), lab.Inconclusive
-	case e.Met(measured) != e.Met(m.worstQuantile(q)):
-		return text + fmt.Sprintf("; `timeout: %s` hides slower ones", m.ownTimeout), lab.Inconclusive
-	case e.Met(measured) && all.Unanswered > 0.5:
-		return text, lab.Inconclusive
-	}
-	return text, compare(e, measured)
 }
 
-// CountNeededSamples returns how many requests a quantile needs: 100 for p99, and just one for the maximum.
-func CountNeededSamples(q float64) int {
-	if q == 1 {
-		return 1
+func (c *evaluation) measureUnanswered(kind string) meter {
+	return func(_ lab.Quantity, p period) lab.Measurement {
+		requests := c.tallyAll(p).meter(kind)
+		count := requests.probes.count + requests.clients.count
+		low, high := requests.boundUnanswered()
+		m := boundShare(low, high, count)
+		m.Text = fmt.Sprintf("%s of %s", describeShare(low, high), lab.Counted(count, kind))
+		return m
 	}
-	return countNeeded(min(q, 1-q))
-}
-
-// isHopeless tells that a limit would be exceeded even if all the requests that are still needed took no time.
-func (m *LatencyMeter) isHopeless(e lab.Expect, needed int) bool {
-	mayBeSlower := (1 - e.Quantile()) * float64(needed)
-	const roundingError = 1e-9
-	q := 1 - mayBeSlower/float64(m.count()) - roundingError
-	return isUpperLimit(e) && q > 0 && !e.Met(m.quantile(q))
-}
-
-// FormatShare writes a share from 0 to 1 as a percentage. Only none is 0%, and only all is 100%.
-func FormatShare(share float64) string {
-	if share > 0 && share < 0.01 {
-		return "<1%"
-	}
-	if share > 0.99 && share < 1 {
-		return ">99%"
-	}
-	return fmt.Sprintf("%.0f%%", 100*share)
 }

@@ -96,9 +96,9 @@ func TestTooLargeIsUnknown(t *testing.T) {
 	}
 	c := &evaluation{steps: 10_000, story: readStory(nil), history: r.history}
 	c.measureAll(context.Background())
-	text, v := c.measure(lab.Expect{Term: "linearizable"})
-	if v != lab.Inconclusive || !strings.Contains(text, "budget of 10000 steps: k") {
-		t.Errorf("%s: %s", v, text)
+	e := c.checkExpectation(lab.Expect{Term: "linearizable"})
+	if e.Verdict != lab.Inconclusive || !strings.Contains(e.Measured, "budget of 10000 steps: k") {
+		t.Errorf("%s: %s", e.Verdict, e.Measured)
 	}
 	// Without a budget to speak of, the context ends it.
 	ctx, cancel := context.WithTimeout(context.Background(), 50*time.Millisecond)

@@ -6,39 +6,45 @@ import (
 	"maps"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/etcdrill/etcdrill/lab"
-	"github.com/etcdrill/etcdrill/lab/drill"
 )
 
 // locate finds the time and the members at which an expectation failed. If there was too little of something, that is its whole period.
-func (c *evaluation) locate(e lab.Expect) *lab.Explanation {
-	p, found := c.findPeriod(e.Period())
-	if !found { // The name is that of a probe or an application.
-		p, _ = c.findPeriod("")
-	}
+func (c *evaluation) locate(e lab.ExpectReport) *lab.Explanation {
+	p, _ := c.findPeriod(e.Measurement.Period)
 	if e.Op == ">" || e.Op == ">=" {
 		return explainSpan(p.extent())
 	}
-	return cmp.Or(c.locateExcess(e, p), explainSpan(p.extent()))
+	return cmp.Or(c.locateExcess(e.Measurement.Quantity, p, e.Limit), explainSpan(p.extent()))
 }
 
 func explainSpan(s lab.Span) *lab.Explanation { return &lab.Explanation{Start: s.Start, End: s.End} }
 
 // locateExcess returns nil if nothing stands out.
-func (c *evaluation) locateExcess(e lab.Expect, p period) *lab.Explanation {
-	if probe, name, ok := drill.SplitProbeTerm(c.story.run.Drill, e); ok {
-		return c.locateProbe(e, probe, name)
-	}
-	switch e.Term {
-	case "outage", "read-outage":
-		return c.locateOutage(p, findRequestKind(e))
-	case "latency", "read-latency":
-		return c.locateSlowRequests(e, p)
+func (c *evaluation) locateExcess(q lab.Quantity, p period, limit float64) *lab.Explanation {
+	switch q.Term {
+	case "probe-outage":
+		return c.locateProbe(q.Of, c.story.findProbe(q.Of).Outages, p)
+	case "overlap":
+		return c.locateProbe(q.Of, c.story.findProbe(q.Of).Overlaps, p)
+	case "outage", "total-outage":
+		return c.locateOutage(p, "write")
+	case "read-outage":
+		return c.locateOutage(p, "read")
+	case "latency":
+		return c.locateSlowRequests(p, "write", limit)
+	case "read-latency":
+		return c.locateSlowRequests(p, "read", limit)
+	case "watch-delay":
+		return c.locateLateEvents(p, limit)
 	case "failed":
-		all, _ := c.tallyPeriod(p)
+		all := c.tallyAll(p)
 		ofClients := all.countRequests().OfClients
-		return c.locateRequests(p, "request", "failed", func(r Request) bool { return r.Outcome != lab.OK && (r.Client > 0) == ofClients })
+		return c.locateRequests(p, "request", "failed", func(r Request) bool {
+			return r.Outcome != lab.OK && (r.Client > 0) == ofClients && !all.writes.isAbandoned(r)
+		})
 	case "unknown":
 		return c.locateRequests(p, "write", "got no answer", func(r Request) bool { return r.Write && r.Outcome == lab.Unknown })
 	case "elections":
@@ -49,11 +55,11 @@ func (c *evaluation) locateExcess(e lab.Expect, p period) *lab.Explanation {
 	case "rto":
 		return c.locateRecovery()
 	case "lost", "undone", "rpo":
-		return c.locateGoneWrites(e)
+		return c.locateGoneWrites(q.Term)
 	case "exits":
-		return c.locateExit(e.Arg)
+		return c.locateExit(q.Of)
 	}
-	return c.locateViolation(e.Term)
+	return c.locateViolation(q.Term)
 }
 
 func (c *evaluation) locateOutage(p period, kind string) *lab.Explanation {
@@ -72,17 +78,11 @@ func (c *evaluation) locateOutage(p period, kind string) *lab.Explanation {
 	return longest
 }
 
-func (c *evaluation) locateProbe(e lab.Expect, probe, name string) (x *lab.Explanation) {
-	probes := c.story.probes
-	report := probes[slices.IndexFunc(probes, func(p lab.ProbeReport) bool { return p.Name == probe })]
-	spans := report.Outages
-	if e.Term == "overlap" {
-		spans = report.Overlaps
-	}
-	faults := c.listAsFaults(name)
+func (c *evaluation) locateProbe(probe string, spans []lab.Span, p period) (x *lab.Explanation) {
+	faults := c.listAsFaults(p)
 	longest := 0.0
 	for _, span := range spans {
-		length, _ := lab.FindLongestSpan([]lab.Span{span}, faults, name)
+		length, _ := lab.FindLongestSpan([]lab.Span{span}, faults, p.name)
 		if length <= longest {
 			continue
 		}
@@ -94,28 +94,42 @@ func (c *evaluation) locateProbe(e lab.Expect, probe, name string) (x *lab.Expla
 	return x
 }
 
-func (c *evaluation) locateSlowRequests(e lab.Expect, p period) *lab.Explanation {
-	kind := findRequestKind(e)
+func (c *evaluation) locateSlowRequests(p period, kind string, limit float64) *lab.Explanation {
 	meter := NewLatencyMeter(c.story.run.Drill)
-	return c.locateRequests(p, kind, "took "+lab.FormatSeconds(e.Value, "")+" or more", func(r Request) bool {
-		counts := meter.Measures(r) && r.Outcome == lab.OK && r.Write == (kind == "write")
-		return counts && seconds(r.Return-r.Call) >= e.Value
+	return c.locateRequests(p, kind, "took "+lab.FormatSeconds(limit, "")+" or more", func(r Request) bool {
+		took := time.Duration(r.Return - r.Call)
+		counts := meter.Measures(r) && r.Write == (kind == "write") && (r.Outcome == lab.OK || took > promptError)
+		return counts && took.Seconds() >= limit
 	})
 }
 
 // burstGap is the time in seconds without a bad request that ends a burst of them.
 const burstGap = 1.0
 
-// locateRequests finds the largest burst of bad requests, and counts all of them by member.
+// badRequest is a request or an event that has missed an expectation.
+type badRequest struct {
+	at            float64
+	member, error string
+}
+
 func (c *evaluation) locateRequests(p period, noun, what string, isBad func(Request) bool) *lab.Explanation {
-	var sent []float64
-	byMember, byError := map[string]int{}, map[string]int{}
+	var bad []badRequest
 	for i, r := range c.history.sentIn(p) {
 		if isBad(r) {
-			sent = append(sent, seconds(r.Call))
-			byMember[r.Member]++
-			byError[c.history.string(c.history.err.of(i))]++
+			bad = append(bad, badRequest{at: seconds(r.Call), member: r.Member, error: c.history.string(c.history.err.of(i))})
 		}
+	}
+	return locateBurst(bad, noun, what)
+}
+
+// locateBurst finds the largest burst of bad requests, and counts all of them by member.
+func locateBurst(bad []badRequest, noun, what string) *lab.Explanation {
+	var sent []float64
+	byMember, byError := map[string]int{}, map[string]int{}
+	for _, r := range bad {
+		sent = append(sent, r.at)
+		byMember[r.member]++
+		byError[r.error]++
 	}
 	if len(sent) == 0 {
 		return nil
@@ -188,9 +202,9 @@ func (c *evaluation) locateRecovery() *lab.Explanation {
 }
 
 // locateGoneWrites includes the outage that follows them, because that is when they went.
-func (c *evaluation) locateGoneWrites(e lab.Expect) *lab.Explanation {
+func (c *evaluation) locateGoneWrites(term string) *lab.Explanation {
 	_, when := c.measureGoneWrites()
-	if lost := c.losses.all; e.Term == "lost" && len(lost) > 0 {
+	if lost := c.losses.all; term == "lost" && len(lost) > 0 {
 		when = lab.Span{Start: seconds(c.history.at(lost[0]).Return), End: seconds(c.history.at(lost[len(lost)-1]).Return)}
 	}
 	if when.End == 0 {
@@ -207,7 +221,7 @@ func (c *evaluation) locateGoneWrites(e lab.Expect) *lab.Explanation {
 			lab.FormatSeconds(max(when.End-when.Start, instant), ""))}
 	}
 	for _, i := range c.losses.all {
-		x.Members = append(x.Members, c.history.request(c.history.at(i)).Member)
+		x.Members = append(x.Members, c.history.request(i).Member)
 	}
 	return x
 }

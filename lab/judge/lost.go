@@ -263,7 +263,7 @@ func UnknownWrites(h *history) int {
 // AckedWrites counts the writes that were acknowledged; a transaction whose
 // comparison failed is none.
 func AckedWrites(h *history) int {
-	return h.countClients(func(o *op) bool { return o.leftValue() || o.kind() == kindDelete && o.outcome() == outcomeOK })
+	return h.countClients((*op).isAckedWrite)
 }
 
 // countClients counts operations of clients and probes.

@@ -20,21 +20,26 @@ func (c *evaluation) hasAcceptance() bool {
 	return c.gameDay != nil
 }
 
-func (c *evaluation) measureOwnObjective(e lab.Expect) (string, lab.Verdict) {
+// isJudgedByAcceptance tells whether a term is measured by `check: recovered`, and not by the clients.
+func (c *evaluation) isJudgedByAcceptance(term string) bool {
+	return (term == "rto" || term == "rpo") && c.hasAcceptance()
+}
+
+func (c *evaluation) measureRTO(_ lab.Quantity, p period) lab.Measurement {
 	switch {
+	case c.hasAcceptance():
+		return c.measureAcceptedRTO()
 	case c.outages.Longest.NoWrites == nil:
-		return "not measured: the load had no probe", lab.Error
-	case e.Term == "rpo":
-		return c.weighDataLoss(e)
+		return notMeasured("not measured: the load had no probe")
 	case len(c.story.faults) == 0:
-		return "no fault was injected", lab.Error
+		return notMeasured("no fault was injected")
 	}
 	length, _ := c.measureRecovery()
-	text := length.String()
+	m := c.allowForFullLoad(c.boundOutage(length, "write", 1), p)
 	if length.AtMost == nil {
-		text += ": writes were still down when the steps ended"
+		m.Text = m.Length().String() + ": writes were still down when the steps ended"
 	}
-	return c.voidIfSlow(text, compareLength(e, &length))
+	return m
 }
 
 // shortestRelapse is the length in seconds below which an outage long after a fault doesn't prolong the recovery.
@@ -66,6 +71,9 @@ func (c *evaluation) measureRecovery() (length lab.OutageLength, when lab.Span) 
 		}
 		length.Add(lab.OutageLength{AtLeast: atLeast, AtMost: &took})
 	}
+	for _, gap := range c.listUnlistedGaps() { // Each may have been an outage.
+		length.Add(lab.OutageLength{AtMost: new(gap.End - c.findPossibleStart(gap))})
+	}
 	return length, when
 }
 
@@ -85,6 +93,18 @@ func (c *evaluation) findRecoveryStart(o lab.Outage) (start float64, isOfFault b
 	return o.Start - o.Before, false
 }
 
+// findPossibleStart is findRecoveryStart for a gap that is no outage at the resolution of the probes.
+func (c *evaluation) findPossibleStart(gap lab.Span) float64 {
+	o := lab.Outage{Start: gap.Start, End: gap.End, Duration: gap.End - gap.Start}
+	for _, f := range c.story.faults {
+		if f.Start <= gap.Start && c.findFaultSpan(f).End+aftermath >= gap.Start {
+			o.During = f.Name
+		}
+	}
+	start, _ := c.findRecoveryStart(o)
+	return start
+}
+
 // findCleanup returns when etcdrill began to heal the faults that the steps had left, or else the end of the run.
 func (c *evaluation) findCleanup() float64 {
 	stepsEnd := c.story.stepsEnd
@@ -101,16 +121,22 @@ func (c *evaluation) listOutages(kind string) []lab.Outage {
 	return slices.DeleteFunc(slices.Clone(c.outages.List), func(o lab.Outage) bool { return o.Kind != kind || o.Of == lab.OfEtcd })
 }
 
-func (c *evaluation) weighDataLoss(e lab.Expect) (string, lab.Verdict) {
-	if !c.losses.Looked {
-		return "could not look: there is no final read", lab.Error
+func (c *evaluation) measureRPO(lab.Quantity, period) lab.Measurement {
+	switch {
+	case c.hasAcceptance():
+		return c.measureAcceptedRPO()
+	case c.outages.Longest.NoWrites == nil:
+		return notMeasured("not measured: the load had no probe")
+	case !c.losses.Looked:
+		return notMeasured("could not look: there is no final read")
 	}
 	loss, _ := c.measureGoneWrites()
-	text := (&lab.GameDayReport{DataLoss: &loss}).DescribeDataLoss()
-	if gone := c.undone + c.losses.Count; gone > 0 {
-		text += ", " + lab.Counted(gone, "acknowledged write")
+	m := lab.Measurement{AtLeast: loss.AtLeast, AtMost: loss.AtMost, Samples: c.undone + c.losses.Count}
+	m.Text = (&lab.GameDayReport{DataLoss: &loss}).DescribeDataLoss()
+	if m.Samples > 0 {
+		m.Text += ", " + lab.Counted(m.Samples, "acknowledged write")
 	}
-	return text, compareLength(e, &loss)
+	return m
 }
 
 // measureGoneWrites returns the longest stretch of acknowledged writes that were undone or lost, and when it was.

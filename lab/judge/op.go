@@ -75,6 +75,11 @@ func (o *op) leftValue() bool {
 	return false
 }
 
+// isAckedWrite leaves out a transaction whose comparison has failed.
+func (o *op) isAckedWrite() bool {
+	return o.leftValue() || o.kind() == kindDelete && o.outcome() == outcomeOK
+}
+
 // madeRevision tells whether an acknowledged operation made a revision of its own.
 func (o *op) madeRevision() bool {
 	return o.leftValue() || o.outcome() == outcomeOK && o.kind() == kindDelete && o.is(deleted)

@@ -19,9 +19,13 @@ func noteRaisedLimits(rep *lab.Report, d *lab.Drill) {
 	}
 	var raised []string
 	for _, e := range d.Expect {
-		if lab.ExpectTerms[e.Term].Unit == "s" && e.Value > 0 {
+		switch unit := lab.FindTerm(e.Term).Unit; {
+		case e.Value == 0:
+		case unit == lab.UnitSeconds:
 			written := time.Duration(e.Value*float64(time.Second)) / time.Duration(d.Cluster.Slower)
 			raised = append(raised, fmt.Sprintf("%s instead of %s", e.Text, written.Round(time.Microsecond)))
+		case unit == lab.UnitPerSecond:
+			raised = append(raised, fmt.Sprintf("%s instead of %.6g/s", e.Text, e.Value*float64(d.Cluster.Slower)))
 		}
 	}
 
@@ -47,14 +51,14 @@ func ExplainOrigin(e lab.ExpectReport) string {
 	if !e.Standard || e.Verdict != lab.Fail {
 		return ""
 	}
-	term, _, isCount := strings.Cut(e.Text, " ")
+	term := e.Measurement.Term
 	switch {
 	case term == "undone":
 		return e.Text + " is the default in a drill that restores. " +
 			"To allow the loss of the writes after the snapshot, add `undone >= 0` or a limit to `expect:`"
-	case isCount:
+	case !lab.FindTerm(term).IsGuarantee:
 		return fmt.Sprintf("%s is the default in every drill with a load. To allow more, add a limit such as `%s <= %s` to `expect:`",
-			e.Text, term, e.Measured)
+			e.Text, term, e.Measurement.Range())
 	case term == "watch":
 		return "watch is checked in every drill with watchers. To run without them, set `watch: false` in `load:`"
 	}

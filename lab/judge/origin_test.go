@@ -25,7 +25,8 @@ func TestPassSaysWhichLimitsSlowHasRaised(t *testing.T) {
 
 func TestAdvisedExpectationAllowsWhatWasMeasured(t *testing.T) {
 	for _, text := range []string{"undone == 0", "lost == 0"} {
-		failed := lab.ExpectReport{Text: text, Measured: "1200", Verdict: lab.Fail}
+		failed := lab.ExpectReport{Text: text, Measurement: exactly(1200), Verdict: lab.Fail}
+		failed.Measurement.Term = strings.Fields(text)[0]
 		if origin := ExplainOrigin(failed); origin != "" {
 			t.Errorf("the author wrote it, but: %s", origin)
 		}

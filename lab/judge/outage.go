@@ -25,6 +25,8 @@ type Outages struct {
 	List    []lab.Outage         // in order of their start
 	Longest lab.LongestOutages   // of the whole run, whatever faults there were
 	Faults  []lab.LongestOutages // of each fault
+
+	unlisted []lab.Span // These are the longer gaps between the clients' writes that are not in List.
 }
 
 // FindOutages finds the outages of a run, and the longest one that counts for each fault.
@@ -50,6 +52,9 @@ func FindOutages(r *history, faults []lab.FaultReport, w waits, resolution time.
 				out.List = append(out.List, o)
 			}
 			*out.Longest.Of(kind, of) = s.all
+			if kind == "write" && of != lab.OfEtcd {
+				out.unlisted = s.unlisted
+			}
 			for i := range faults {
 				*out.Faults[i].Of(kind, of) = s.each[i]
 			}
@@ -74,6 +79,26 @@ func countsFor(o *op, kind string) bool {
 		return kind == "read" && !o.is(serializable)
 	}
 	return kind == "write"
+}
+
+// answerFilter finds the requests that show that a kind of request gets through. It takes them in the order of their return.
+type answerFilter struct {
+	kind           string
+	arePutsRefused bool
+}
+
+// isAnswer doesn't take a delete for an answer while puts fail, because a full database still accepts deletes.
+func (f *answerFilter) isAnswer(o *op) bool {
+	isOK := o.outcome() == outcomeOK
+	switch {
+	case !countsFor(o, f.kind):
+		return false
+	case o.kind() == kindPut:
+		f.arePutsRefused = !isOK
+	case f.arePutsRefused && f.kind == "write" && !o.leftValue():
+		return false
+	}
+	return isOK
 }
 
 // findGaps gives the gaps between the acknowledgements of a kind to s, in order. It returns
@@ -124,9 +149,10 @@ func findGaps(r *history, ops []int32, kind string, resolution int64, s *share) 
 		}
 		s.add(from, until, max(over, until), outage)
 	}
+	answers := answerFilter{kind: kind}
 	for n, i := range asked {
 		o := r.at(i)
-		if o.outcome() != outcomeOK || kind == "write" && r.isStraggler(asked[n:], last, resolution) {
+		if !answers.isAnswer(o) || kind == "write" && r.isStraggler(asked[n:], last, resolution) {
 			continue
 		}
 		gap(o.Return, 0)

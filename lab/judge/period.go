@@ -3,6 +3,7 @@ package judge
 import (
 	"cmp"
 	"iter"
+	"math"
 	"slices"
 	"sort"
 
@@ -19,6 +20,28 @@ type period struct {
 // extent reaches from the first span to the last.
 func (p period) extent() lab.Span {
 	return lab.Span{Start: p.spans[0].Start, End: p.spans[len(p.spans)-1].End}
+}
+
+// listRounds returns a period for each time that this one occurred.
+func (p period) listRounds() (rounds []period) {
+	for span := range slices.Chunk(p.spans, 1) {
+		rounds = append(rounds, period{name: p.name, kind: p.kind, spans: span})
+	}
+	return rounds
+}
+
+func (p period) equals(other period) bool {
+	isSame := func(a, b lab.Span) bool { return a.Start == b.Start && a.End == b.End }
+	return p.kind == other.kind && slices.EqualFunc(p.spans, other.spans, isSame)
+}
+
+func (p period) overlaps(other lab.Span) bool {
+	return slices.ContainsFunc(p.spans, func(span lab.Span) bool { return overlaps(span, other) })
+}
+
+func (p period) contains(at float64) bool {
+	i := sort.Search(len(p.spans), func(i int) bool { return p.spans[i].End > at })
+	return i < len(p.spans) && p.spans[i].Start <= at
 }
 
 // end is the last moment that the record has.
@@ -88,10 +111,10 @@ func (c *evaluation) findPeriod(name string) (period, bool) {
 	return c.periods[i], true
 }
 
-// returnedSince lists the requests that returned at a time or later.
-func (h *history) returnedSince(at float64) []int32 {
-	first := sort.Search(len(h.returned), func(n int) bool { return seconds(h.at(h.returned[n]).Return) >= at })
-	return h.returned[first:]
+// returnedSince lists those of some requests, in the order of their return, that returned at a time or later.
+func (h *history) returnedSince(ops []int32, at float64) []int32 {
+	first := sort.Search(len(ops), func(n int) bool { return seconds(h.at(ops[n]).Return) >= at })
+	return ops[first:]
 }
 
 // sentIn yields the requests that were sent in a period, with their indices. The time before leaves out those that the first
@@ -103,13 +126,13 @@ func (h *history) sentIn(p period) iter.Seq2[int32, Request] {
 			if p.kind == lab.PeriodBefore {
 				lastReturn = span.End
 			}
-			for _, i := range h.returnedSince(span.Start) {
+			for _, i := range h.returnedSince(h.returned, span.Start) {
 				o := h.at(i)
 				if seconds(o.Return) > lastReturn {
 					break
 				}
 				isInside := seconds(o.Call) >= span.Start && seconds(o.Call) < span.End
-				if isInside && o.kind() != kindMarker && !yield(i, h.request(o)) {
+				if isInside && o.kind() != kindMarker && !yield(i, h.request(i)) {
 					return
 				}
 			}
@@ -164,32 +187,38 @@ func (c *evaluation) countElectionsIn(p period) *lab.ElectionCount {
 }
 
 // findLongestOutage returns the longest time without an answer of a kind that counts for a period, or nil if that was not measured.
-func (c *evaluation) findLongestOutage(p period, kind string) *lab.OutageLength {
-	if *c.outages.Longest.Of(kind, "") == nil {
-		return nil
+// of is as in lab.Outage.
+func (c *evaluation) findLongestOutage(p period, kind, of string) *lab.OutageLength {
+	if all := *c.outages.Longest.Of(kind, of); all == nil || p.name == "" {
+		return all
 	}
 	if p.kind == lab.PeriodFault {
 		extent := p.extent()
 		faults := c.story.faults
 		from := sort.Search(len(faults), func(i int) bool { return faults[i].Start >= extent.Start })
 		to := sort.Search(len(faults), func(i int) bool { return faults[i].Start > extent.End })
-		return lab.FindLongest(faults[from:max(from, to)], p.name, kind, "")
+		return lab.FindLongest(faults[from:max(from, to)], p.name, kind, of)
 	}
 	longest := &lab.OutageLength{AtMost: new(0.0)}
 	for _, span := range p.spans {
-		longest.Add(c.measureGaps(span, kind))
+		longest.Add(c.measureGaps(span, kind, of))
 	}
 	return longest
 }
 
 // measureGaps finds the longest gap between answers from the start of a step on. One that outlasts the step counts to its end.
-func (c *evaluation) measureGaps(step lab.Span, kind string) lab.OutageLength {
+func (c *evaluation) measureGaps(step lab.Span, kind, of string) lab.OutageLength {
 	h := c.history
+	ops := h.returned
+	if of == lab.OfEtcd {
+		ops = h.etcd
+	}
+	answers := answerFilter{kind: kind}
 	usual := (gapPlain * c.story.resolution()).Seconds()
 	last, longest := step.Start, 0.0
-	for _, i := range h.returnedSince(step.Start) {
+	for _, i := range h.returnedSince(ops, step.Start-usual) { // What came just before says whether puts are refused.
 		o := h.at(i)
-		if o.outcome() != outcomeOK || !countsFor(o, kind) {
+		if !answers.isAnswer(o) || seconds(o.Return) < step.Start {
 			continue
 		}
 		at := seconds(o.Return)
@@ -217,15 +246,19 @@ func (c *evaluation) measureGaps(step lab.Span, kind string) lab.OutageLength {
 	return lab.OutageLength{AtMost: new(max(longest, c.story.resolution().Seconds()))}
 }
 
-// listAsFaults returns faults by which lab.FindLongestSpan measures a named step, and otherwise the real ones.
-func (c *evaluation) listAsFaults(name string) (faults []lab.FaultReport) {
-	p, _ := c.findPeriod(name)
-	if p.kind != lab.PeriodStep {
-		return c.story.faults
-	}
+// listAsFaults returns faults by which lab.FindLongestSpan measures a period: one for each round, and then what came next.
+func (c *evaluation) listAsFaults(p period) (faults []lab.FaultReport) {
 	for _, span := range p.spans {
+		own := lab.FaultReport{Name: p.name, Start: span.Start, Healed: &span.End}
 		next := lab.FaultReport{Start: c.story.findNextChange(span.End)}
-		faults = append(faults, lab.FaultReport{Name: name, Start: span.Start, Healed: &span.End}, next)
+		if p.kind == lab.PeriodFault {
+			next.Start = math.Inf(1)
+			all := c.story.faults
+			if i := sort.Search(len(all), func(i int) bool { return all[i].Start > span.Start }); i < len(all) {
+				next.Start = all[i].Start
+			}
+		}
+		faults = append(faults, own, next)
 	}
 	return faults
 }

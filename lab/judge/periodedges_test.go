@@ -2,235 +2,268 @@ package judge
 
 import (
 	"fmt"
-	"maps"
 	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/etcdrill/etcdrill/fixtures/ruletest"
 	"github.com/etcdrill/etcdrill/lab"
 	"github.com/etcdrill/etcdrill/lab/metrics"
 )
 
-// newBareEvaluation is that of a run of 20 s in which nothing is measured yet. A gap of up to 1.25 s is usual.
-func newBareEvaluation(t *testing.T, ops string) *evaluation {
-	r := newRuleRun(t).with(ops)
-	c := &evaluation{steps: budgetSteps, story: &story{run: *r.info, duration: 20}, history: newHistory(r.ops), run: &Run{}}
-	c.outages.Longest.NoWrites = &lab.OutageLength{AtMost: new(0.25)}
-	return c
+// measure returns what the report has for a term such as outage.first.
+func (r *probedRun) measure(t *testing.T, term string) lab.Measurement {
+	t.Helper()
+	return r.expect(t, map[string]string{term + " >= 0": ""}).Expect[0].Measurement
 }
 
-// instantOps repeats an operation of parseRuleOps, which takes no time, at some seconds.
-func instantOps(op string, times ...float64) (ops string) {
-	for _, at := range times {
-		ops += fmt.Sprintf("%s %.0f-%.0f;", op, at*1000, at*1000)
-	}
-	return ops
+func (r *probedRun) add(events ...lab.Event) *probedRun {
+	r.Events = append(r.Events, events...)
+	return r
 }
 
-func spanOf(start, end float64) lab.Span { return lab.Span{Start: start, End: end} }
-
-func periodOf(kind lab.PeriodKind, start, end float64) period {
-	return period{name: "f", kind: kind, spans: []lab.Span{spanOf(start, end)}}
-}
-
-func healedFault(name string, start, end float64) lab.FaultReport {
-	return lab.FaultReport{Name: name, Kind: name, Start: start, Heal: &end, Healed: &end}
-}
-
-func writeOutage(start, end float64, fault string) lab.Outage {
-	return lab.Outage{Kind: "write", Start: start, End: end, Duration: end - start, During: fault}
-}
-
-func passedStep(kind, name, as string, start, end float64) lab.StepReport {
-	return lab.StepReport{Index: "1", Kind: kind, Name: name, As: as, Start: start, Duration: end - start, Verdict: lab.Pass}
+// stopLoad leaves the requests up to a time in milliseconds.
+func (r *probedRun) stopLoad(at int) *probedRun {
+	r.ops = r.ops[:at/10+1]
+	return r
 }
 
 func TestRecoveryCountsFromItsFaultToTheEndOfItsOutage(t *testing.T) {
 	for name, c := range map[string]struct {
-		outage   lab.Outage
+		outage   during
 		stepsEnd float64
 		want     string
 	}{
-		"soon after the fault":          {outage: writeOutage(2.5, 3, "f"), want: "1.00s"},
-		"a hiccup a second later":       {outage: writeOutage(3, 3.5, "f"), want: "500ms"},
-		"a relapse":                     {outage: writeOutage(5, 6, "f"), want: "4.00s"},
-		"the second round":              {outage: writeOutage(12, 14, "f"), want: "2.00s"},
-		"no fault":                      {outage: writeOutage(5, 7, ""), want: "2.00s"},
-		"it began earlier":              {outage: lab.Outage{Kind: "write", Start: 5, End: 7, Before: 1}, want: "3.00s"},
-		"a wait for people":             {outage: lab.Outage{Kind: "write", Start: 5, End: 8, Waited: 1}, want: "2.00s"},
-		"it outlasts the load":          {outage: lab.Outage{Kind: "write", Start: 15, End: 17, Open: true}, want: "2.00s to 5.00s"},
-		"reads":                         {outage: lab.Outage{Kind: "read", Start: 5, End: 8}, want: "under 250ms"},
-		"only the clean-up ends it":     {outage: writeOutage(12, 16, "f"), stepsEnd: 15, want: "over 3.00s"},
-		"however short it is":           {outage: writeOutage(12, 12.75, "f"), stepsEnd: 12.5, want: "over 500ms"},
-		"or without a fault":            {outage: writeOutage(14.5, 15.5, ""), stepsEnd: 15, want: "over 500ms"},
-		"it ends with the steps":        {outage: writeOutage(12, 15, "f"), stepsEnd: 15, want: "3.00s"},
-		"the clean-up has caused it":    {outage: writeOutage(15, 17, "f"), stepsEnd: 15, want: "2.00s"},
-		"the steps have healed a fault": {outage: writeOutage(12, 17, "f"), stepsEnd: 16, want: "5.00s"},
+		"soon after the fault":          {outage: during{1500, 2000}, want: "1.00s"},
+		"a hiccup a second later":       {outage: during{2000, 2500}, want: "500ms"},
+		"a relapse":                     {outage: during{3000, 4100}, want: "3.10s"},
+		"the second round":              {outage: during{8000, 9000}, want: "1.00s"},
+		"no fault":                      {outage: during{5500, 7500}, want: "2.00s"},
+		"only the clean-up ends it":     {outage: during{8000, 11_000}, stepsEnd: 10, want: "over 3.00s"},
+		"however short it is":           {outage: during{8000, 8750}, stepsEnd: 8.5, want: "over 750ms"},
+		"it ends before the steps":      {outage: during{8000, 9990}, stepsEnd: 10, want: "1.99s"},
+		"the clean-up has caused it":    {outage: during{10_000, 11_500}, stepsEnd: 10, want: "1.50s"},
+		"the steps have healed a fault": {outage: during{8000, 11_500}, stepsEnd: 11, want: "3.50s"},
 	} {
-		e := newBareEvaluation(t, "")
-		e.story.faults = []lab.FaultReport{{Name: "f", Start: 2}, healedFault("f", 12, 15)}
-		e.story.stepsEnd = c.stepsEnd
-		e.outages.List = []lab.Outage{c.outage}
-		text, verdict := e.measureOwnObjective(lab.Expect{Term: "rto", Op: "<", Value: 9})
-		length, _, isStillDown := strings.Cut(text, ": writes were still down")
-		if length != c.want || isStillDown != strings.HasPrefix(c.want, "over") || isStillDown == (verdict == lab.Pass) {
-			t.Errorf("%s: %s, %s; want %s", name, verdict, text, c.want)
+		r := newProbedRun([]during{c.outage}, breakage{"f", during{1000, 4000}}, breakage{"f", during{8000, 10_000}})
+		if c.stepsEnd > 0 {
+			r.add(lab.Event{T: c.stepsEnd, Kind: lab.EventPhase, Text: "heal"})
+		}
+		if got := r.measure(t, "rto"); got.Range() != c.want {
+			t.Errorf("%s: %s, want %s", name, got.Range(), c.want)
 		}
 	}
 }
 
 func TestAnObjectiveNeedsItsEvidence(t *testing.T) {
-	check := ruletest.Phrases(t)
-	c := newBareEvaluation(t, "")
-	rto := lab.Expect{Term: "rto", Op: "<", Value: 9}
-	check("no fault", ruletest.Show(c.measure(rto)), "no fault was injected error")
-	check("no load", ruletest.Show(c.measure(lab.Expect{Term: "failed", Op: "=="})), "no load error")
-	c.losses.Looked = true
-	check("no loss", ruletest.Show(c.measure(lab.Expect{Term: "rpo", Op: "<", Value: 1})), "pass", "!0 acknowledged")
-	c.story.run.Drill.Steps = []lab.Step{{Kind: "do", Name: "runbook"}, {Name: "recovered"}}
-	check("no acceptance", ruletest.Show(c.measure(rto)), "not proved to have recovered error")
-	check("a runbook may restore", c.story.othersMayRestore(), "true")
-	c.story.ended, c.story.verdict = true, lab.Skipped
-	check("a skipped run", c.measureTerm("lost"), "not known")
+	r := newProbedRun(nil)
+	r.expect(t, map[string]string{"rto < 9s": "error no fault was injected"})
+	r.Events[0].Run.Drill.Steps = []lab.Step{{Kind: "do", Name: "runbook"}, {Name: "recovered"}}
+	r.expect(t, map[string]string{"rto < 9s": "error the cluster was not proved to have recovered"})
+	r.ops = nil
+	r.expect(t, map[string]string{"failed == 0": "error there was no load"})
 
-	c = newBareEvaluation(t, instantOps("put k=a @2 c-1", 1, 2, 4, 5, 6, 8)+instantOps("put k=a ? c-1", 3))
-	c.losses.all = []int32{1, 2, 4, 5}
-	check("a write without an answer ends no loss", ruletest.Show(c.measureGoneWrites()), "^{AtLeast:2 AtMost:3} {Start:2 End:4}")
+	r = newProbedRun([]during{{2000, 2500}})
+	r.readBack(during{1000, 4000})
+	r.expect(t, map[string]string{"rpo < 2s": "fail the last 3.01s"}) // A write without an answer ends no loss.
 }
 
 func TestAStepHasTheGapsThatBeginInIt(t *testing.T) {
-	check := ruletest.Phrases(t)
-	measure := func(ops string, nextFault float64, full *float64) string {
-		c := newBareEvaluation(t, ops)
-		c.story.faults = []lab.FaultReport{{Start: nextFault}}
-		c.full = full
-		return c.findLongestOutage(periodOf(lab.PeriodStep, 2, 5), "write").String()
+	measure := func(r *probedRun) string {
+		r.addStep("s", during{2000, 5000})
+		return r.measure(t, "outage.s").Range()
 	}
-	puts := func(times ...float64) string { return instantOps("put k=a", times...) }
-	check("a later gap", measure(puts(3, 4, 5, 9), 19, nil), "^under 1.00s")
-	check("reads end no gap", measure(puts(2, 5)+instantOps("get k", 3, 4), 19, nil), "^3.00s")
-	check("one that outlasts the step", measure(puts(3, 4, 9), 9, nil), "^5.00s")
-	check("one of the next fault", measure(puts(3, 3.75, 9), 5, nil), "^under 1.25s")
-	check("one that had begun before that", measure(puts(3, 9), 5, nil), "^6.00s")
-	check("the load ends early", measure(puts(3), 19, new(3.0)), "^not measured to the end")
-	check("but not too early", measure(puts(3, 3.75), 19, new(4.0)), "^under 1.25s")
-
-	c := newBareEvaluation(t, puts(3, 4, 5))
-	check("no probe", c.findLongestOutage(periodOf(lab.PeriodStep, 2, 5), "read"), "^nil")
-	c.story.faults = []lab.FaultReport{healedFault("f", 2, 2)}
-	c.story.faults[0].NoWrites = &lab.OutageLength{AtLeast: 7}
-	check("a fault has its own figure", c.findLongestOutage(periodOf(lab.PeriodFault, 2, 2), "write"), "AtLeast:7")
+	full := lab.Event{T: 3, Kind: lab.EventLoad, Text: lab.LoadFull}
+	next := breakage{"next", during{5010, 9000}}
+	check := ruletest.Phrases(t)
+	check("a later gap", measure(newProbedRun([]during{{5500, 9000}})), "^under 20ms")
+	check("one inside", measure(newProbedRun([]during{{3000, 4000}})), "^1.00s")
+	check("one that had begun earlier", measure(newProbedRun([]during{{1000, 4000}})), "^2.00s")
+	check("one that outlasts the step", measure(newProbedRun([]during{{4000, 9000}})), "^5.00s")
+	check("one of the next fault", measure(newProbedRun([]during{{4990, 9000}}, next)), "^under 20ms")
+	check("one that had begun before that", measure(newProbedRun([]during{{3000, 9000}}, next)), "^6.00s")
+	check("the load ends early", measure(newProbedRun(nil).stopLoad(3000).add(full)), "^not measured to the end")
+	check("but not too early", measure(newProbedRun(nil).stopLoad(4950).add(full)), "^under 50ms")
+	newProbedRun(nil).expect(t, map[string]string{"read-outage < 1s": "error not measured: the load had no probe"})
 }
 
 func TestPeriodsBeginAndEndWithTheirFaultsAndSteps(t *testing.T) {
-	check := ruletest.Phrases(t)
-	c := newBareEvaluation(t, "put a 1500-1600; put b 1000-2000; put d 1900-2100; put e 2000-2000")
-	list := func() (text string) {
-		c.periods = c.listPeriods()
-		for _, p := range c.periods {
-			text += fmt.Sprintf("%s %s ", p.name, ruletest.Show(p.spans))
+	list := func(r *probedRun) (text string) {
+		for _, p := range r.expect(t, nil).Periods {
+			text += fmt.Sprintf("%s %g-%g ", p.Name, p.Start, p.End)
 		}
 		return text
 	}
-	c.ran = true
-	check("nothing happens", list()+ruletest.Show(c.reportPeriods()), "^before [{Start:1 End:20}] []")
-	c.story.steps = []lab.StepReport{passedStep("do", "wait", "calm", 2, 3), passedStep("check", "leader", "", 3, 4),
-		passedStep("do", "defrag", "", 4, 5), passedStep("break", "kill", "f", 6, 7)}
-	c.story.faults = []lab.FaultReport{healedFault("f", 6, 9)}
-	check("named steps and faults", list(), "^before [{Start:1 End:2}] calm [{Start:2 End:3}] f [{Start:6 End:9}]")
-	check("one round is not listed", c.reportPeriods(), "Name:calm", "!Rounds")
-	check("requests that are over before", slices.Sorted(maps.Keys(maps.Collect(c.history.sentIn(c.periods[0])))), "^[0 1]")
-	check("requests sent in a step", slices.Sorted(maps.Keys(maps.Collect(c.history.sentIn(c.periods[1])))), "^[3]")
-	check("waits and checks change nothing", c.story.findNextChange(1), "^4")
-	check("an action at once", c.story.findNextChange(4), "^4")
-	check("a fault", c.story.findNextChange(5), "^6")
-	check("a step stands for a fault until the next change", c.listAsFaults("calm"), "^[{Name:calm Start:2 Healed:3} {Start:4}]")
-	check("a fault stands for itself", c.listAsFaults("f"), "Kind:f")
-	c.story.roles.Leaders = []Leadership{{}, {T: 1}, {T: 2}, {T: 3}, {T: 4}}
-	check("elections", c.listElections(c.periods[1]), "^[{T:2} {T:3}]")
-	c.ran = false
-	check("no load, no figures", c.reportPeriods(), "^[]")
+	check := ruletest.Phrases(t)
+	check("nothing happens", list(newProbedRun(nil)), `^""`)
+	r := newProbedRun(nil, breakage{"f", during{6000, 9000}})
+	r.addStep("calm", during{2000, 3000})
+	r.change(during{1990, 2000}, "", delay)
+	check("named steps and faults", list(r), "^before 0-2 calm 2-3 f 6-9")
+	check("a request that the step has caught is not before", r.measure(t, "latency.max.before").Samples, "^199")
+	check("nor is it sent in the step", r.measure(t, "latency.max.calm").Range(), "^1.0ms")
 
-	f := &c.story.faults[0]
-	f.EarlyEnd, f.Targets = &lab.EarlyEnd{Before: 8}, []string{"m1"}
-	check("an early end", list(), "f [{Start:6 End:8}]")
-	f.Targets = []string{"m1", "m2"}
-	check("it may have lasted on another member", list(), "f [{Start:6 End:9}]")
-	c.story.steps[0].As = "before"
-	check("the drill's own name wins", list(), "!Start:1")
+	r.add(lab.Event{T: 8, Kind: lab.EventEarlyEnd, Fault: "f"})
+	check("an early end", list(r), "f 6-8")
+	fault := slices.IndexFunc(r.Events, func(e lab.Event) bool { return e.Kind == lab.EventFault })
+	r.Events[fault].Selector = &lab.Selector{Names: []string{"m1", "m2"}}
+	check("it may have lasted on another member", list(r), "f 6-9")
+	r.addStep("before", during{10_000, 11_000})
+	check("the drill's own name wins", list(r), "before 10-11", "!before 0")
 }
 
 func TestOnlyAMemberThatCouldNotRunMayLackScrapes(t *testing.T) {
-	check := ruletest.Phrases(t)
-	c := newBareEvaluation(t, "")
-	c.story.members = []lab.MemberReport{{Name: "m1", Version: "3.6.1"}, {Name: "spare"}}
-	scrape := metrics.Sample{T: 2, Seconds: 1, Member: "m1", Gauges: map[string]float64{metrics.Memory: 7}}
-	c.metrics = metrics.Record{scrape, {T: 7, Seconds: 3, Member: "m1", TimedOut: true}}
 	for _, f := range []struct {
 		kind, target string
-		start        float64
-		peak         string
+		start        int64
+		want         string
 	}{
-		{kind: "pause", target: "m1", start: 4, peak: "^7"},
-		{kind: "power-off", target: "m1", start: 4, peak: "^7"},
-		{kind: "slow-disk", target: "m1", start: 4, peak: "^0"},
-		{kind: "pause", target: "m2", start: 4, peak: "^0"},
-		{kind: "pause", target: "m1", start: 8, peak: "^0"},
+		{kind: "pause", target: "m1", start: 4000, want: "pass"},
+		{kind: "power-off", target: "m1", start: 4000, want: "pass"},
+		{kind: "slow-disk", target: "m1", start: 4000, want: "inconclusive"},
+		{kind: "pause", target: "m2", start: 4000, want: "inconclusive"},
+		{kind: "pause", target: "m1", start: 8000, want: "inconclusive"},
 	} {
-		c.story.faults = []lab.FaultReport{{Kind: f.kind, Targets: []string{f.target}, Start: f.start, Healed: new(f.start + 1)}}
-		check(fmt.Sprint(f), c.reportPeakMemory(), f.peak)
+		r := newProbedRun(nil, breakage{"f", during{f.start, f.start + 1000}})
+		fault := &r.Events[slices.IndexFunc(r.Events, func(e lab.Event) bool { return e.Kind == lab.EventFault })]
+		fault.Name, fault.Selector = f.kind, &lab.Selector{Names: []string{f.target}}
+		r.addLeader(0, "m1", 2)
+		r.Metrics = metrics.Record{
+			{T: 2, Seconds: 1, Member: "m1", Gauges: map[string]float64{metrics.Memory: 7}},
+			{T: 7, Seconds: 3, Member: "m1", TimedOut: true},
+		}
+		if rep := r.expect(t, map[string]string{"memory < 1KiB": f.want}); (rep.PeakMemory == 7) != (f.want == "pass") {
+			t.Errorf("%+v: the peak is %d", f, rep.PeakMemory)
+		}
 	}
-	c.metrics[1] = metrics.Sample{T: 9}
-	for at, peak := range map[float64]string{0.5: "^0", 1: "^7", 9: "^7", 10: "^0"} {
-		c.story.roles.Members = map[string][]RoleChange{"m1": {{T: at}, {T: 5, Status: lab.Status{Up: true}}}}
-		check(fmt.Sprint("down at ", at), c.reportPeakMemory(), peak)
-	}
-}
-
-// tallyOf has a write of the probe for each time in milliseconds.
-func tallyOf(times ...[]int64) *tally {
-	all := newTally(nil)
-	for _, took := range slices.Concat(times...) {
-		all.add(Request{Client: lab.ClientWriteProbe, Write: true, Return: took * 1e6, Outcome: lab.OK})
-	}
-	return all
 }
 
 func TestFewRequestsDecideOnlyWhatMoreCouldNotChange(t *testing.T) {
+	const quick, slow, refused = "put k c-1 0-1;", "put k c-1 0-900;", "put k c-1 !;"
+	times := strings.Repeat
+	for _, c := range []struct {
+		limit, ops string
+		want       lab.Verdict
+	}{
+		{limit: "failed == 0", ops: times(quick, 10), want: lab.Pass},
+		{limit: "failed == 0", ops: times(quick, 9), want: lab.Inconclusive},
+		{limit: "failed == 0", ops: quick + refused, want: lab.Fail},
+		{limit: "failed <= 10%", ops: refused + refused, want: lab.Fail},
+		{limit: "failed <= 10%", ops: quick + refused, want: lab.Inconclusive},
+		{limit: "failed > 0", ops: quick + quick, want: lab.Inconclusive},
+		{limit: "failed < 1%", ops: times(quick, 99), want: lab.Inconclusive},
+		{limit: "failed < 1%", ops: times(quick, 100), want: lab.Pass},
+		{limit: "failed < 1%", ops: times(quick, 100) + times("put k !;", 9), want: lab.Fail},
+		{limit: "latency.p50 < 500ms", ops: times(slow, 6), want: lab.Fail},
+		{limit: "latency.p50 < 500ms", ops: times(slow, 5) + times(quick, 3), want: lab.Inconclusive},
+		{limit: "latency.p50 < 500ms", ops: times(slow, 4), want: lab.Inconclusive},
+		{limit: "latency.p50 > 500ms", ops: times(quick, 8), want: lab.Inconclusive},
+	} {
+		if e := newRuleRun(t, c.limit).with(c.ops).judge().Expect[0]; e.Verdict != c.want {
+			t.Errorf("%s: %s with %s, want %s", c.limit, e.Verdict, e.Measured, c.want)
+		}
+	}
+}
+
+func TestAMemberFaredWorseOnlyIfEnoughRequestsShowIt(t *testing.T) {
+	worse := func(length int64, slow during) any {
+		r := newProbedRun(nil, breakage{"f", during{3000, 3000 + length}})
+		r.change(slow, "m2", delay)
+		return r.expect(t, nil).Periods[1].Worse
+	}
 	check := ruletest.Phrases(t)
-	weigh := func(op string, limit float64, failed, sent int) lab.Verdict {
-		_, verdict := weighFailures(lab.Expect{Op: op, Value: limit}, lab.RequestCount{Failed: failed, Sent: sent})
-		return verdict
-	}
-	check("ten are enough for none", weigh("==", 0, 0, 10), "^pass")
-	check("one failure is too many", weigh("==", 0, 1, 2), "^fail")
-	check("two of at most ten", weigh("<=", 0.1, 2, 2), "^fail")
-	check("one of at most ten", weigh("<=", 0.1, 1, 2), "^inconclusive")
-	check("a failure may still come", weigh(">", 0, 0, 2), "^inconclusive")
-	check("or the exact share", weigh("==", 0.5, 0, 2), "^inconclusive")
+	check("a slow member", worse(300, during{3000, 3300}), "m2", "write p50 was 300ms")
+	check("too few requests", worse(270, during{3000, 3270}), "^[]")
+}
 
-	ofClients := func(probes, clients lab.RequestCount) bool {
-		return (&tally{probes: probes, clients: clients}).countRequests() == clients
+func TestADeleteEndsNoOutageWhilePutsAreRefused(t *testing.T) {
+	r := newProbedRun([]during{{2000, 8000}}, breakage{"full", during{2000, 8000}})
+	r.addStep("meanwhile", during{3000, 7000})
+	for at := int64(2500); at < 8000; at += 500 {
+		r.ops = append(r.ops, lab.Op{Client: 1, Kind: lab.OpDelete, Key: "k", Call: at * 1e6, Return: (at + 2) * 1e6, Outcome: lab.OK})
 	}
-	rare := lab.RequestCount{Failed: 1, Sent: 100}
-	check("no probes", ofClients(lab.RequestCount{}, lab.RequestCount{Sent: 1}), "true")
-	check("ten clients' requests", ofClients(rare, lab.RequestCount{Failed: 5, Sent: 10}), "true")
-	check("nine", ofClients(rare, lab.RequestCount{Failed: 5, Sent: 9}), "false")
-	check("the only failure", ofClients(lab.RequestCount{Sent: 100}, lab.RequestCount{Failed: 1, Sent: 2}), "true")
+	r.expect(t, map[string]string{
+		"outage.full < 5s": "fail 6.00s", "outage.meanwhile < 4s": "fail 5.00s", "rto < 5s": "fail", "total-outage < 5s": "fail",
+	})
+}
 
-	quick, slow := slices.Repeat([]int64{1}, 20), slices.Repeat([]int64{900}, 20)
-	median := func(op string, times ...[]int64) lab.Verdict {
-		_, verdict := tallyOf(times...).writes.weigh(lab.Expect{Term: "latency", Arg: "p50", Op: op, Value: 0.5}, "write")
-		return verdict
+func TestCoarseProbesWidenTheRange(t *testing.T) {
+	r := newProbedRun([]during{{2000, 5000}, {7000, 9000}}, breakage{"f", during{2000, 10_000}})
+	load := r.Events[0].Run.Drill.Load
+	load.Backoff = 5 * time.Second
+	r.expect(t, map[string]string{
+		"outage == 0s": "inconclusive under 3.0", "outage.f <= 0s": "inconclusive", "outage > 0s": "inconclusive", "outage < 4s": "pass",
+		"total-outage < 4s": "inconclusive", "total-outage < 6s": "pass", "rto < 6s": "inconclusive", "rto < 8s": "pass",
+	})
+
+	load.Probe, load.Backoff = 200*time.Millisecond, 10*time.Millisecond
+	r.expect(t, map[string]string{"outage < 2800ms": "fail 3.00s"}) // Requests were sent all the time.
+	r.ops = slices.DeleteFunc(r.ops, func(o lab.Op) bool { return o.Call%2e8 != 0 })
+	r.expect(t, map[string]string{"outage < 2800ms": "inconclusive 2.60s to 3.00s", "outage > 2800ms": "inconclusive", "outage < 2s": "fail"})
+
+	r = newProbedRun(nil)
+	r.Events[0].Run.Drill.Load.Backoff = 5 * time.Second
+	r.expect(t, map[string]string{"outage == 0s": "pass", "total-outage == 0s": "pass", "outage > 0s": "fail"})
+}
+
+func TestRareTriesOfAProbeProveNoAbsence(t *testing.T) {
+	for every, want := range map[time.Duration]string{100 * time.Millisecond: "pass none", 5 * time.Second: "inconclusive under 5.00s"} {
+		r := newProbedRun(nil).add(lab.Event{T: 1, Kind: lab.EventProbe, Sample: &lab.ProbeSample{Probe: "p", Holds: true, Return: 1}})
+		r.Events[0].Run.Drill.Probes = map[string]lab.ProbeSpec{"p": {Every: every}}
+		r.expect(t, map[string]string{"outage.p == 0s": want, "overlap.p == 0s": want})
 	}
-	check("six slow ones of ten", median("<", slow[:6]), "^fail")
-	check("five", median("<", slow[:5], quick[:3]), "^inconclusive")
-	check("four", median("<", slow[:4]), "^inconclusive")
-	check("a lower limit", median(">", quick[:8]), "^inconclusive")
-	worse := func(a, b *tally) any { return findWorseMembers(map[string]*tally{"m1": a, "m2": b}) }
-	check("a slow member", worse(tallyOf(quick), tallyOf(slow[:10])), "m2", "write p50 was 900ms")
-	check("too few requests", worse(tallyOf(quick), tallyOf(slow[:9])), "^[]")
-	check("a median that jumps by chance", worse(tallyOf(quick, slow[:19]), tallyOf(quick[:19], slow)), "^[]")
-	check("only all is 100%", []string{FormatShare(0.99), FormatShare(0.999), FormatShare(1)}, "^[99% >99% 100%]")
+}
+
+func TestALimitMayBeAMultipleOfAnotherPeriod(t *testing.T) {
+	r := newProbedRun(nil, breakage{"disk", during{3000, 6000}})
+	r.change(during{3000, 6000}, "", delay)
+	r.addStep("short", during{8000, 8200})
+	r.expect(t, map[string]string{
+		"latency.p99.disk < 2x before":   "fail 300ms of 300 writes, 0% unanswered; before: 1.0ms of 300 writes",
+		"latency.p99.disk < 400x before": "pass",
+		"latency.p99.disk > 2x before":   "pass",
+		"latency.p99.disk < 2x short":    "inconclusive",
+		"latency.p99.disk < 2x never":    "error",
+	})
+}
+
+func TestThroughputCountsTheClientsAcknowledgedWrites(t *testing.T) {
+	r := newProbedRun(nil, breakage{"f", during{4000, 8000}})
+	for at := int64(0); at < 12_000; at += 5 {
+		o := lab.Op{Client: 1, Kind: lab.OpPut, Key: "k", Call: at * 1e6, Return: (at + 1) * 1e6, Outcome: lab.OK}
+		switch isDuringFault := at >= 4000 && at < 8000; {
+		case isDuringFault && at%20 == 0:
+			o.Kind = lab.OpGet
+		case isDuringFault && at%20 == 5:
+			o.Outcome = lab.Refused
+		}
+		r.ops = append(r.ops, o)
+	}
+	r.addStep("instant", during{9000, 9010})
+	r.expect(t, map[string]string{
+		"throughput.before > 190/s": "pass 200/s", "throughput.f > 110/s": "fail 100/s (400 writes in 4.00s)",
+		"throughput.f > 0.8x before": "fail", "throughput.instant > 1/s": "inconclusive",
+	})
+}
+
+func TestAnEventThatNeverCameWasAtLeastAsLateAsTheRecordIsLong(t *testing.T) {
+	const writes = "watch @2 0-0; put k=a @2 100-110; put k=b @3 200-210; put k=d @4 300-310; event k=a #2 105-105;"
+	measure := func(ops string) string {
+		return newRuleRun(t, "watch-delay.max < 1s", "watch-delay.max < 9s").with(writes + ops).measured()
+	}
+	check := ruletest.Phrases(t)
+	check("on time", measure("event k=b #3 260-260; event k=d #4 311-311"), "1s is pass: 50ms of 3 events")
+	check("late", measure("event k=b #3 2210-2210; event k=d #4 2210-2210"), "1s is fail: 2.00s", "9s is pass")
+	check("never", measure("get k 5000-5210"), "1s is fail: over 5.00s of 3 events, 2 never delivered", "9s is inconclusive")
+	check("compacted", measure("watch @4 :compacted 400-400; event k=d #4 410-410"), "1s is pass: 200ms")
+}
+
+func TestANewLeaderCountsOnlyIfWritesCameBackUnderIt(t *testing.T) {
+	r := newProbedRun([]during{{2000, 6000}}, breakage{"f", during{2000, 5000}}, breakage{"calm", during{9000, 10_000}})
+	r.addLeader(0, "m1", 2)
+	r.addLeader(2.1, "m2", 3)
+	r.add(lab.Event{T: 2.5, Kind: lab.EventStatus, Status: &lab.Status{Name: "m2"}})
+	r.addLeader(5.9, "m3", 4)
+	r.expect(t, map[string]string{"new-leader.f < 1s": "fail 3.90s", "new-leader < 4s": "pass", "new-leader.calm < 1s": "error no new leader"})
 }

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"time"
 
 	"github.com/etcdrill/etcdrill/lab"
 	"github.com/etcdrill/etcdrill/lab/drill"
@@ -128,46 +129,83 @@ func findOverlaps(streaks []*streak) (out []lab.Span) {
 	return out
 }
 
-// measureApps measures a term about applications or probes. ok is false for all other terms.
-func (c *evaluation) measureApps(e lab.Expect) (text string, v lab.Verdict, ok bool) {
-	s := c.story
-	if s.run.Drill == nil {
-		return "", "", false
-	}
-	if e.Term == "exits" {
-		exits, started := 0, false
-		for _, a := range s.apps {
-			if e.Arg == "" || e.Arg == a.Name {
-				exits, started = exits+len(a.Exits), true
-			}
+func (c *evaluation) measureExits(q lab.Quantity, _ period) lab.Measurement {
+	exits, started := 0, false
+	for _, a := range c.story.apps {
+		if q.Of == "" || q.Of == a.Name {
+			exits, started = exits+len(a.Exits), true
 		}
-		if !started {
-			return "the application never started", lab.Error, true
-		}
-		return fmt.Sprint(exits), compare(e, float64(exits)), true
 	}
-	name, fault, ok := drill.SplitProbeTerm(s.run.Drill, e)
-	if !ok {
-		return "", "", false
+	if !started {
+		return notMeasured("the application never started")
 	}
-	p := s.probes[slices.IndexFunc(s.probes, func(p lab.ProbeReport) bool { return p.Name == name })]
-	faults := c.listAsFaults(fault)
-	injected := slices.IndexFunc(faults, func(f lab.FaultReport) bool { return f.Name == fault })
+	return exactly(float64(exits))
+}
+
+func (s *story) findProbe(name string) lab.ProbeReport {
+	if i := slices.IndexFunc(s.probes, func(p lab.ProbeReport) bool { return p.Name == name }); i >= 0 {
+		return s.probes[i]
+	}
+	return lab.ProbeReport{Name: name}
+}
+
+// measureProbeOutage has gaps from one answer to the next, which may be longer than the outage between them.
+func (c *evaluation) measureProbeOutage(q lab.Quantity, p period) lab.Measurement {
+	probe := c.story.findProbe(q.Of)
+	m, blur := c.measureProbeSpans(probe, probe.Outages, p)
+	m.AtLeast = max(m.AtLeast-blur, min(m.AtLeast, instant))
+	return describeProbeSpan(m)
+}
+
+// measureOverlap has only what is certain, and the overlap may have been longer.
+func (c *evaluation) measureOverlap(q lab.Quantity, p period) lab.Measurement {
+	probe := c.story.findProbe(q.Of)
+	if !probe.Exclusive {
+		return notMeasured("no expectation is about overlaps of probe %s", q.Of)
+	}
+	m, blur := c.measureProbeSpans(probe, probe.Overlaps, p)
+	if m.AtMost != nil && m.AtLeast > 0 {
+		*m.AtMost += blur
+	}
+	return describeProbeSpan(m)
+}
+
+// longestUsualPause is the `every` up to which the figures of a probe count as exact. `etcdrill test` uses it for commands.
+const longestUsualPause = 250 * time.Millisecond
+
+// measureProbeSpans returns the longest of a probe's spans in a period. blur is by how much rare tries may have missed its ends.
+func (c *evaluation) measureProbeSpans(probe lab.ProbeReport, spans []lab.Span, p period) (m lab.Measurement, blur float64) {
 	switch {
-	case !p.Held:
-		return fmt.Sprintf("probe %s never held", name), lab.Error, true
-	case fault != "" && injected < 0:
-		return fmt.Sprintf("fault %s was never injected", fault), lab.Error, true
-	case fault != "" && p.FirstHeld > faults[injected].Start:
-		return fmt.Sprintf("probe %s had not held yet when %s was injected: wait for it with `check: probe`", name, fault), lab.Error, true
+	case !probe.Held:
+		return notMeasured("probe %s never held", probe.Name), 0
+	case p.name != "" && p.kind != lab.PeriodBefore && probe.FirstHeld > p.extent().Start:
+		return notMeasured("probe %s had not held yet when %s was injected: wait for it with `check: probe`", probe.Name, p.name), 0
 	}
-	spans := p.Outages
-	if e.Term == "overlap" {
-		spans = p.Overlaps
+	d := c.story.run.Drill
+	every := d.Probes[probe.Name].Every.Seconds()
+	longest, isOpen := lab.FindLongestSpan(spans, c.listAsFaults(p), p.name)
+	m = lab.Measurement{AtLeast: longest, Resolution: d.Cluster.Long(longestUsualPause).Seconds()}
+	if every > m.Resolution {
+		blur = 2 * every
+		m.Doubt = fmt.Sprintf("lower `every` of probe %s to measure more finely", probe.Name)
 	}
-	longest, open := lab.FindLongestSpan(spans, faults, fault)
-	if text = lab.FormatSpan(longest, open); open {
-		return text + ", still ongoing at the end", compareLength(e, &lab.OutageLength{AtLeast: longest}), true
+	switch {
+	case isOpen:
+	case longest == 0:
+		m.AtMost = &every
+	default:
+		m.AtMost = &longest
 	}
-	return text, compare(e, longest), true
+	return m, blur
+}
+
+func describeProbeSpan(m lab.Measurement) lab.Measurement {
+	switch {
+	case m.Unknown != "":
+	case m.AtMost == nil:
+		m.Text = m.Length().String() + ", still ongoing at the end"
+	case m.IsNone():
+		m.Text = "none"
+	}
+	return m
 }

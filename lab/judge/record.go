@@ -147,6 +147,9 @@ func (h *history) sortAnswers() {
 		if n == 0 || o.Call < h.firstCall {
 			h.firstCall = o.Call
 		}
+		if o.kind() != kindMarker {
+			h.lastCall = max(h.lastCall, o.Call)
+		}
 		h.longestWait = max(h.longestWait, o.Return-o.Call)
 	}
 }

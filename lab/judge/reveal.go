@@ -3,6 +3,7 @@ package judge
 import (
 	"context"
 	"errors"
+	"maps"
 	"slices"
 
 	"github.com/etcdrill/etcdrill/lab"
@@ -32,7 +33,13 @@ func (s *story) reveal(r *lab.Reveal) {
 	if i := slices.IndexFunc(s.predictions, func(p lab.Prediction) bool { return p.Step == r.Step }); i >= 0 {
 		s.predictions[i] = r.Prediction
 	}
-	s.proofs = append(s.proofs, r.Expect...)
+	var probes []string
+	if d := s.run.Drill; d != nil {
+		probes = slices.Collect(maps.Keys(d.Probes))
+	}
+	for _, e := range r.Expect {
+		s.proofs = append(s.proofs, upgradeExpectation(e, probes))
+	}
 }
 
 // reset takes the way back to the beginning of the last exercise, which began at a time.

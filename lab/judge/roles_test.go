@@ -106,29 +106,6 @@ func TestRolesAreWhatTheJournalProves(t *testing.T) {
 	}
 }
 
-func TestElectionsAreInconclusiveUnlessTheRangeDecides(t *testing.T) {
-	for _, c := range []struct {
-		op     string
-		value  float64
-		atMost *int
-		want   lab.Verdict
-	}{
-		{op: "==", value: 1, atMost: new(1), want: lab.Pass},
-		{op: "==", value: 2, atMost: new(1), want: lab.Fail},
-		{op: "==", value: 2, atMost: new(3), want: lab.Inconclusive},
-		{op: "!=", value: 2, atMost: new(3), want: lab.Inconclusive},
-		{op: "<=", value: 3, atMost: new(3), want: lab.Pass},
-		{op: "<=", value: 3, want: lab.Inconclusive},
-		{op: ">=", value: 1, want: lab.Pass},
-		{op: "==", value: 0, want: lab.Fail},
-	} {
-		count := &lab.ElectionCount{AtLeast: 1, AtMost: c.atMost}
-		if _, got := measureElections(lab.Expect{Op: c.op, Value: c.value}, count); got != c.want {
-			t.Errorf("elections %s %g with %s: got %s, want %s", c.op, c.value, count, got, c.want)
-		}
-	}
-}
-
 func TestMembersAtAFailureHaveTheirLoggedTerm(t *testing.T) {
 	events := append(scriptJournal("b candidate 3, b sees 2, b candidate 20"),
 		lab.Event{T: 10, Kind: lab.EventStep}, lab.Event{T: 11, Kind: lab.EventDone, Verdict: lab.Fail})

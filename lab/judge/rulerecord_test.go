@@ -174,3 +174,11 @@ func (r *ruleRun) measured() (text string) {
 	}
 	return text
 }
+
+// instantOps repeats an operation of parseRuleOps, which takes no time, at some seconds.
+func instantOps(op string, times ...float64) (ops string) {
+	for _, at := range times {
+		ops += fmt.Sprintf("%s %.0f-%.0f;", op, at*1000, at*1000)
+	}
+	return ops
+}

@@ -50,6 +50,8 @@ type Request struct {
 	Call, Return int64 // in nanoseconds since the run began
 	Outcome      lab.Outcome
 	Member       string // It was sent to this node.
+	// WasRejected says that the member or its connection ended it with an error other than a timeout.
+	WasRejected bool
 }
 
 // Requests are the operations in the order they were recorded.
@@ -61,15 +63,16 @@ func (h *history) requests(yield func(Request) bool) {
 		if o.kind() > kindGet || o.kind() == kindMarker {
 			continue
 		}
-		if !yield(h.request(o)) {
+		if !yield(h.request(i)) {
 			return
 		}
 	}
 }
 
-func (h *history) request(o *op) Request {
+func (h *history) request(i int32) Request {
+	o := h.at(i)
 	return Request{Client: h.client(o), Write: o.isWrite(), Call: o.Call, Return: o.Return,
-		Outcome: outcomes[o.outcome()], Member: h.memberNames[o.sender()]}
+		Outcome: outcomes[o.outcome()], Member: h.memberNames[o.sender()], WasRejected: o.outcome() != outcomeOK && h.wasRejected(i)}
 }
 
 // End is when the last operation returned, in seconds.

@@ -11,6 +11,9 @@ import (
 // it, in seconds: members that come back may cause an election.
 const aftermath = 1.0
 
+// shortestUnlisted is the gap in seconds up to which no probes find an outage without a cause.
+const shortestUnlisted = 0.1
+
 // share puts the outages of a kind down to faults.
 //
 // An outage counts for the newest fault that is active when it begins, else for the one that
@@ -28,6 +31,8 @@ type share struct {
 	outages []lab.Outage
 	all     *lab.OutageLength
 	each    []*lab.OutageLength // of faults
+
+	unlisted []lab.Span // These gaps are longer than shortestUnlisted, and no outages at this resolution.
 }
 
 func newShare(faults []lab.FaultReport, w waits, resolution time.Duration) *share {
@@ -96,6 +101,9 @@ func (s *share) add(from, to, over float64, outage bool) {
 		last++
 	}
 	if !outage {
+		if to-from > shortestUnlisted {
+			s.unlisted = append(s.unlisted, lab.Span{Start: from, End: to})
+		}
 		length(&s.all, 0, to-from)
 		s.count(owner, 0, to-from)
 		for ; next < last; next++ {

@@ -53,7 +53,12 @@ func TestEachTermHoldsAndFails(t *testing.T) {
 		measured              string
 	}{
 		{holds: "outage.first < 755ms", fails: "outage.first < 745ms", measured: "750ms"},
-		{holds: "read-outage < 765ms", fails: "read-outage < 755ms", measured: "760ms"},
+		{holds: "total-outage < 1s", fails: "total-outage < 745ms", measured: "750ms"},
+		{holds: "duration < 1m", fails: "duration < 1s", measured: "s"},
+		{holds: "watch-delay.max < 1s", fails: "watch-delay.max > 1s", measured: "events"},
+		{holds: "throughput > 1/s", fails: "throughput > 100/s", measured: "writes in"},
+		{holds: "probe-outage.lead == 0s", fails: "outage.lead > 0s", measured: "none"},
+		{holds: "read-outage < 765ms", fails: "read-outage < 555ms", measured: "760ms"},
 		{holds: "latency.max < 1s", fails: "latency.max < 1ms", measured: "writes"},
 		{holds: "read-latency.max < 1s", fails: "read-latency.max < 1ms", measured: "read"},
 		{holds: "memory < 51MiB", fails: "memory < 50MiB", measured: "50MiB on m1"},
@@ -75,21 +80,38 @@ func TestEachTermHoldsAndFails(t *testing.T) {
 	for _, c := range cases {
 		e := mustParseExpect(t, c.holds)
 		tested[e.Term] = true
-		if measured, verdict := evaluateWith(t, "clean", always...).measure(e); verdict != pass {
-			t.Errorf("%s: %s, measured %s", c.holds, verdict, measured)
+		if got := evaluateWith(t, "clean", always...).checkExpectation(e); got.Verdict != pass {
+			t.Errorf("%s: %s, measured %s", c.holds, got.Verdict, got.Measured)
 		}
 		e = mustParseExpect(t, cmp.Or(c.fails, c.holds))
-		measured, verdict := evaluateWith(t, cmp.Or(c.history, "clean"), slices.Concat(always, c.more)...).measure(e)
-		if verdict != fail || !strings.Contains(measured, c.measured) {
-			t.Errorf("%s: %s, measured %s; want a failure with %q", e.Text, verdict, measured, c.measured)
+		got := evaluateWith(t, cmp.Or(c.history, "clean"), slices.Concat(always, c.more)...).checkExpectation(e)
+		if got.Verdict != fail || !strings.Contains(got.Measured, c.measured) {
+			t.Errorf("%s: %s, measured %s; want a failure with %q", e.Text, got.Verdict, got.Measured, c.measured)
 		}
 	}
-	// The recorded histories have too few requests for a share.
-	newProbedRun([]during{{1000, 2000}}).expect(t, map[string]string{"failed < 9%": "pass", "failed < 8%": "fail 8.25%"})
-	tested["failed"] = true
-	for term := range lab.ExpectTerms {
-		if !tested[term] {
-			t.Errorf("no test shows %q holding and failing", term)
+	// The recorded histories have too few requests for a share, and no probes beside those of Kubernetes.
+	r := newProbedRun([]during{{1000, 2000}}, breakage{"f", during{1000, 3000}})
+	for _, o := range slices.Clone(r.ops) {
+		for _, client := range []int{lab.ClientReadProbe, lab.ClientEtcdWriteProbe, lab.ClientEtcdReadProbe} {
+			o.Client, o.Kind = client, lab.OpGet
+			if client == lab.ClientEtcdWriteProbe {
+				o.Kind = lab.OpPut
+			}
+			r.ops = append(r.ops, o)
+		}
+	}
+	r.addLeader(0, "m1", 2)
+	r.addLeader(1.9, "m2", 3)
+	for term, limits := range map[string][2]string{
+		"failed": {"9%", "8%"}, "unanswered": {"9%", "8%"}, "read-unanswered": {"9%", "8%"},
+		"etcd-outage": {"1100ms", "900ms"}, "etcd-read-outage": {"1100ms", "900ms"}, "new-leader": {"1s", "800ms"},
+	} {
+		r.expect(t, map[string]string{term + " < " + limits[0]: "pass", term + " < " + limits[1]: "fail"})
+		tested[term] = true
+	}
+	for _, term := range lab.ListTerms() {
+		if !tested[term.Name] {
+			t.Errorf("no test shows %q holding and failing", term.Name)
 		}
 	}
 }

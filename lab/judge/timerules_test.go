@@ -61,19 +61,19 @@ func TestEachMomentOfAnOutageCountsForOneFault(t *testing.T) {
 	r = down(2, 9).fault("a", 1.75, 8).at(3, lab.Event{Kind: lab.EventAsk}).at(5, lab.Event{Kind: lab.EventAnswer})
 	check("a question is no outage", r, "Duration:5", "a: {AtLeast:5 AtMost:5}")
 
-	r = newRuleRun(t, "outage < 8s", "outage <= 8s", "outage > 7s", "outage == 8s", "outage == 10s", "outage == 11s", "outage == 0s",
+	r = newRuleRun(t, "outage < 7.5s", "outage <= 8s", "outage > 7s", "outage == 8s", "outage == 10s", "outage == 11s", "outage == 0s",
 		"outage.a == 0s", "outage.a == 100ms", "outage.late < 1s", "outage.never < 1s", "read-outage < 1s")
 	r.probing("put c-1", 2, 99).fault("a", 0.25, 0.5).fault("late", 15, 16)
-	rules.Check("an open outage", r.measured(), "< 8s is fail", "<= 8s is inconclusive", "> 7s is pass", "late < 1s is error")
-	rules.Check("a bounded one", r.with("marker z=z 11000-12000").measured(), "10s is inconclusive", "11s is fail", "a == 0s is pass")
-	rules.Check("an exact one", newRuleRun(t, "outage == 2s").probing("put c-1", 2, 4).measured(), "is pass")
+	rules.Check("an open outage", r.measured(), "< 7.5s is fail", "<= 8s is inconclusive", "> 7s is pass", "late < 1s is error")
+	rules.Check("a bounded one", r.with("marker z=z 11000-12000").measured(), "10s is inconclusive", "11s is fail", "a == 0s is inconclusive")
+	rules.Check("an exact one", newRuleRun(t, "outage == 2s").probing("put c-1", 2, 4).with("put w 2000-4000").measured(), "is pass")
 }
 
 func TestLatencyIsThatOfARandomMoment(t *testing.T) {
 	check := ruletest.Open(t).Check
 	measure := func(load lab.LoadSpec, ops string) string {
 		r := newRuleRun(t, "latency.p50 < 50ms", "latency.max < 1s")
-		for range fewestSamples {
+		for range lab.FewestSamples {
 			r = r.with(ops)
 		}
 		r.drill.Load = &load
@@ -92,7 +92,7 @@ func TestLatencyIsThatOfARandomMoment(t *testing.T) {
 	const clients = "put k 0-10; put k 0-10; put k 0-60; put k ! 0-10"
 	check("a client waits", measure(lab.LoadSpec{Backoff: 10 * time.Millisecond}, clients), "P50:0.06", "Unanswered:0.2")
 	check("it has its turns", measure(lab.LoadSpec{Clients: 2, Rate: 50}, clients), "P50:0.01")
-	check("shares", []string{FormatShare(0), FormatShare(0.001), FormatShare(0.01)}, "[0% <1% 1%]")
+	check("shares", []string{lab.FormatShare(0), lab.FormatShare(0.001), lab.FormatShare(0.01)}, "[0% <1% 1%]")
 }
 
 func TestProbesOverlapOnlyIfThatIsCertain(t *testing.T) {

@@ -71,7 +71,9 @@ func TestAPassNeedsAWholeRunWithoutDoubt(t *testing.T) {
 	r.drill.Cluster.Slower = 2
 	check("raised limits", r.judge().Environment, "outage < 4s instead of 2s]")
 	for _, text := range []string{"undone == 0", "lost == 0", "watch", "revisions"} {
-		check("the origin of "+text, ExplainOrigin(lab.ExpectReport{Text: text, Standard: true, Verdict: lab.Fail}), text+" is")
+		failed := upgradeExpectation(lab.ExpectReport{Text: text, Standard: true, Verdict: lab.Fail}, nil)
+		failed.Measurement.Unknown, failed.Measurement.AtLeast, failed.Measurement.AtMost = "", 3, new(3.0)
+		check("the origin of "+text, ExplainOrigin(failed), text+" is")
 	}
 	check("no other has one", ExplainOrigin(lab.ExpectReport{Standard: true})+ExplainOrigin(lab.ExpectReport{Verdict: lab.Fail}), `""`)
 	for _, unread := range []*Run{{EventsError: io.EOF}, {HistoryError: io.EOF}} {

@@ -26,7 +26,7 @@ func TestPredictions(t *testing.T) {
 		"it came back after a fast answer": {[]during{{2000, 5000}}, during{2100, 3000}, "outage.dead", "3.00s"},
 		"no outage":                        {nil, during{3000, 8000}, "outage.dead", "under 20ms"},
 		"a number":                         {nil, during{3000, 8000}, "unknown", "0"},
-		"a fault that was never injected":  {nil, during{3000, 8000}, "outage.other", "not known: fault other was never injected"},
+		"a fault that was never injected":  {nil, during{3000, 8000}, "outage.other", "not known: the drill never got to other"},
 		"no final read":                    {nil, during{3000, 8000}, "lost", "not known: could not look: there is no final read"},
 		"of another release":               {nil, during{3000, 8000}, "mood", `not known: unknown expectation "mood"`},
 		"nothing to measure":               {nil, during{3000, 8000}, "", ""},

@@ -25,7 +25,7 @@ func (d damage) isStep(s lab.StepReport) bool {
 }
 
 func (d damage) isExpectation(e lab.ExpectReport) bool {
-	return e.Verdict == lab.Fail && slices.Contains(d.terms, termOf(e))
+	return e.Verdict == lab.Fail && slices.Contains(d.terms, e.Measurement.Term)
 }
 
 // listDamage has an entry for each shipped drill that shows damage, and for each drill of a known

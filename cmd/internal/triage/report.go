@@ -65,7 +65,7 @@ func judgeRest(r *lab.Report, d damage) (worst Outcome) {
 	}
 	for _, e := range r.Expect {
 		// Error means that it was not measured. The cause is in a step, or in the reason of the run.
-		if !didFail(e.Verdict) || e.Verdict == lab.Error || d.isExpectation(e) || slices.Contains(d.also, termOf(e)) {
+		if !didFail(e.Verdict) || e.Verdict == lab.Error || d.isExpectation(e) || slices.Contains(d.also, e.Measurement.Term) {
 			continue
 		}
 		if e.Verdict == lab.Inconclusive && (d.step != "" || d.terms != nil) {
@@ -73,8 +73,7 @@ func judgeRest(r *lab.Report, d damage) (worst Outcome) {
 		}
 		// Inconclusive: a watcher, an outage or the search for an order had not ended in time.
 		kind := Wrong
-		timed := []string{"outage", "read-outage", "latency", "read-latency", "failed", "rto", "elections", "acked", "unknown"}
-		if e.Verdict == lab.Inconclusive || slices.Contains(timed, termOf(e)) {
+		if e.Verdict == lab.Inconclusive || lab.FindTerm(e.Measurement.Term).Topic == lab.AboutSpeed {
 			kind = Late
 		}
 		worst = Worse(worst, Outcome{kind, fmt.Sprintf("%s: measured %s", e.Text, e.Measured)})
@@ -107,11 +106,4 @@ func hasFailedPart(r *lab.Report, outer lab.StepReport) bool {
 	return slices.ContainsFunc(r.Steps, func(s lab.StepReport) bool {
 		return didFail(s.Verdict) && strings.HasPrefix(s.Index, outer.Index+".")
 	})
-}
-
-// termOf returns "outage" for the expectation "outage.crash < 3s".
-func termOf(e lab.ExpectReport) string {
-	term, _, _ := strings.Cut(e.Text, " ")
-	term, _, _ = strings.Cut(term, ".")
-	return term
 }

@@ -4,7 +4,6 @@ import (
 	"context"
 	"fmt"
 	"io"
-	"maps"
 	"math"
 	"os"
 	"slices"
@@ -335,8 +334,8 @@ func (a commands) listSteps() error {
 		for _, r := range lab.SelectorNames() {
 			selectors = append(selectors, []string{r, lab.Selectors[r]})
 		}
-		for _, term := range slices.Sorted(maps.Keys(lab.ExpectTerms)) {
-			terms = append(terms, []string{term, lab.ExpectTerms[term].Doc})
+		for _, term := range lab.ListTerms() {
+			terms = append(terms, []string{term.Name, term.Doc})
 		}
 		fmt.Fprintln(a.Out, "selector: names of members, or one of these, resolved when the step begins:")
 		writeArguments(a.Out, width, selectors)
