@@ -48,9 +48,9 @@ func (f *Throttle) describeMemory(m *lab.Node, usage memoryUsage) string {
 	case 0:
 		return fmt.Sprintf("%s has stayed below its memory limit of %s, with a peak of %s", m.Name, limit, peak)
 	case 1:
-		return fmt.Sprintf("%s was killed by its memory limit of %s when it used %s", m.Name, limit, peak)
+		return fmt.Sprintf("%s was killed by its memory limit of %s", m.Name, limit)
 	}
-	return fmt.Sprintf("%s was killed %d times by its memory limit of %s, with a peak of %s", m.Name, usage.Kills, limit, peak)
+	return fmt.Sprintf("%s was killed %d times by its memory limit of %s", m.Name, usage.Kills, limit)
 }
 
 func (f *Throttle) verifyMemoryLimit(ctx context.Context, e *lab.Env, m *lab.Node) (lab.Effect, error) {
