@@ -147,11 +147,11 @@ func (g *GameDayReport) DescribeDataLoss() string {
 	switch most := g.DataLoss.AtMost; {
 	case most == nil && g.StartedEmpty:
 		return "all that was not written again"
-	case most == nil:
+	case most == nil && len(g.Snapshots) == 0:
 		return "at least the last " + least + " (the snapshot's age is unknown)"
-	case *most == 0:
+	case most != nil && *most == 0:
 		return "none"
-	case len(g.Snapshots) > 0 && g.Snapshots[0].MayBeOlder:
+	case most == nil || len(g.Snapshots) > 0 && g.Snapshots[0].MayBeOlder:
 		return "at least the last " + least
 	case *most-g.DataLoss.AtLeast < 1 || FormatSeconds(*most, "") == least:
 		return "the last " + FormatSeconds(*most, "")

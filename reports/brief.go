@@ -146,7 +146,8 @@ func listFixes(r *lab.Report) (fixes []fix) {
 	for _, e := range r.Expect {
 		switch term := e.Measurement.Term; {
 		case term == "rpo" && e.Verdict == lab.Inconclusive && g.DataLoss != nil:
-			add("RPO not proved", "data lost: "+e.Measured, "Pass the snapshot file as an argument of the runbook, or give --snapshot-time.")
+			add("RPO not proved", "data lost: "+e.Measured,
+				"Give --snapshot-time, or pass the runbook a snapshot file that has its time in its name.")
 		case e.Verdict != lab.Fail:
 			continue
 		case term == "rto" && g.RecoverySeconds != nil:

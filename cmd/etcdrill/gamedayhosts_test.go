@@ -115,8 +115,9 @@ func TestGameDayOnHostsPassesRightRunbooks(t *testing.T) {
 	for _, runbook := range []string{"restore", "playbook"} {
 		t.Run(runbook, func(t *testing.T) {
 			s := newTeamSite(t, "election-timeout=3000 heartbeat-interval=300")
+			saved := time.Now().Add(-8 * time.Hour).Format("2006-01-02 15:04")
 			for range 5 {
-				r, _ := s.playGameDay(t, s.begin(t, "total-loss", "--rpo", "9h", "--", s.script, runbook), "")
+				r, _ := s.playGameDay(t, s.begin(t, "total-loss", "--rpo", "9h", "--snapshot-time", saved, "--", s.script, runbook), "")
 				if g := r.GameDay; g.Keys == nil || g.Keys.Missing != 5 || g.DataLoss.AtLeast < 8*3600 {
 					t.Errorf("want five keys and eight hours lost: %+v, %s", g.Keys, g.DescribeDataLoss())
 				}

@@ -106,7 +106,7 @@ func TestGameDayOnHostsReportsTheTimesThatOthersSaw(t *testing.T) {
 		`"$0" all 'systemctl kill -s KILL kv-store; systemctl stop kv-store; sleep 5; systemctl start kv-store'; date -u '+ended %FT%T.%NZ'`
 	s := newTeamSite(t, "")
 	stopClient := s.writeThroughGateway(t)
-	cmd := s.begin(t, "quorum-loss", "--rto", "10m", "--rpo", "1h", "--", "sh", "-c", runbook, s.script)
+	cmd := s.begin(t, "quorum-loss", "--rto", "10m", "--", "sh", "-c", runbook, s.script)
 	s.exec(t, s.script, "save")
 	_, output := s.playGameDay(t, cmd, "")
 

@@ -101,7 +101,10 @@ func (c *evaluation) measureDataLoss(a lab.Acceptance) *lab.OutageLength {
 	case s.lastKept > 0:
 		loss.AtMost = new(max(loss.AtLeast, seconds(s.lastUndone-s.lastKept)))
 	case len(a.Snapshots) > 0:
-		loss.AtMost = new(ageOf(a.Snapshots[0]))
+		// The time of a file is only a lower bound, because a copy is newer than its data.
+		if slices.ContainsFunc(a.Snapshots, func(f lab.DatedSnapshot) bool { return !f.MayBeOlder }) {
+			loss.AtMost = new(ageOf(a.Snapshots[0]))
+		}
 		loss.AtLeast = ageOf(a.Snapshots[len(a.Snapshots)-1])
 	}
 	return loss

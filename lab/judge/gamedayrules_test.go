@@ -110,6 +110,10 @@ func TestAGameDayMeasuresOnlyAProvedRecovery(t *testing.T) {
 	check("an older snapshot", restoredWith(empty), "DataLoss:{AtLeast:1.5}")
 	a.Snapshots = []lab.DatedSnapshot{{Time: ruleTime(-20)}, {Time: ruleTime(-10)}}
 	check("its file has a date", restoredWith(empty), "AtLeast:12.5 AtMost:22.5")
+	dated := a.Snapshots
+	a.Snapshots = []lab.DatedSnapshot{{Time: ruleTime(0), MayBeOlder: true}}
+	check("a file time proves no objective", restoredWith(empty), "rpo < 9s is inconclusive: at least the last 2.50s")
+	a.Snapshots = dated
 	emptied := func() *ruleRun { return struck().with(writesBeforeRestore+empty).leading(7, "c", 2, 5, 1) }
 	check("an empty start", emptied(), lab.MistakeLostWrites)
 	a.StartedEmpty = true
