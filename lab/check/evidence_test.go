@@ -159,6 +159,37 @@ func TestAnotherCauseDecidesNothing(t *testing.T) {
 	})
 }
 
+// ruleLinks has one rule from the clients to m1.
+type ruleLinks struct {
+	lab.Links
+	rule lab.Rule
+}
+
+func (l ruleLinks) Rules(context.Context) ([]lab.LinkRule, error) {
+	return []lab.LinkRule{{From: "client", To: "m1", Rule: l.rule}}, nil
+}
+
+func TestASlowLinkIsNoRefusal(t *testing.T) {
+	inRuleLab(t, func(l *ruleLab, expect func(string, string, ...string)) {
+		l.m1.hang()
+		l.Links = ruleLinks{rule: lab.Rule{Delay: 5 * time.Second}}
+		expect("writes refused=true through=m1", "error", "slow link")
+		l.Links = ruleLinks{rule: lab.Rule{Drop: true}}
+		expect("writes refused=true through=m1", "ok")
+		l.Links = ruleLinks{rule: lab.Rule{Delay: 5 * time.Second}}
+		l.m2.stop() // Without a quorum, no patience would help.
+		l.m3.stop()
+		expect("writes refused=true through=m1", "ok")
+	})
+}
+
+func TestHealthyMembersOfTwoClustersAreCalledThat(t *testing.T) {
+	inRuleLab(t, func(l *ruleLab, expect func(string, string, ...string)) {
+		l.m3.status.Role, l.m3.status.Leader = "leader", "3"
+		expect("members healthy=3", "ok", "several leaders: m1, m3")
+	})
+}
+
 func TestALeaseIsJudgedByWhatEtcdCanTell(t *testing.T) {
 	runCheckRules(t, func(newLab func(string) *ruleLab) {
 		l := newLab("1 to 2 s are left")

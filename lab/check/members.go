@@ -71,6 +71,7 @@ func (m *Members) Holds(ctx context.Context, e *lab.Env) error {
 			return &lab.Failure{What: "healthy members", Want: fmt.Sprint(m.Healthy), Got: got}
 		}
 		remarkOnAlarms(e, now)
+		remarkOnSplit(e, now)
 		if len(sick)+len(down) == 0 && m.Equal == "" && m.Differ == "" {
 			e.Observation.MarkServed(0)
 		}
@@ -157,6 +158,19 @@ func remarkOnAlarms(e *lab.Env, now []lab.Status) {
 	if len(alarms) > 0 {
 		slices.Sort(alarms)
 		e.Observation.Remarkf("alarm %s", strings.Join(slices.Compact(alarms), ", "))
+	}
+}
+
+// remarkOnSplit says so if the members that count as healthy are not one cluster.
+func remarkOnSplit(e *lab.Env, now []lab.Status) {
+	var leaders []string
+	for _, s := range now {
+		if s.Up && !s.Absent && s.Role == "leader" {
+			leaders = append(leaders, s.Name)
+		}
+	}
+	if len(leaders) > 1 {
+		e.Observation.Remarkf("several leaders: %s", strings.Join(leaders, ", "))
 	}
 }
 
@@ -498,12 +512,16 @@ func (l *Listing) expectRefusal(ctx context.Context, e *lab.Env) error {
 			return fmt.Errorf("could not look: %w", err)
 		}
 		list, err := etcd.Members(ctx, e.Cluster, l.Serializable, up...)
+		_, isLed := findFollowedLeader(now)
+		isOver := time.Since(began) >= 2*patience(e)
 		switch answer := classify(ctx, err); {
 		case answer == accepted:
 			return &lab.Failure{What: "member list", Want: "no answer", Got: fmt.Sprintf("%d members", len(list.Members))}
 		case answer == unclear:
 			return fmt.Errorf("could not look: %w", err)
-		case answer == refused, !isQuorumUp(now), time.Since(began) >= 2*patience(e):
+		case answer == silent && isOver && (isLed || l.Serializable):
+			return fmt.Errorf("could not tell whether the list is refused, or the members are only slow: %w", err)
+		case answer == refused, !isQuorumUp(now) && !l.Serializable, isOver:
 			e.Note("", "no %s", err)
 			return nil
 		}

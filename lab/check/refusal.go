@@ -2,6 +2,8 @@ package check
 
 import (
 	"context"
+	"errors"
+	"fmt"
 	"slices"
 	"time"
 
@@ -65,6 +67,51 @@ func (r *request) findSilenceLimit(e *lab.Env, now []lab.Status, name string) ti
 		return 0
 	}
 	return etcdTimeout + 2*e.Spec.Election
+}
+
+// doubtSlowLinks makes a timeout unclear if the member could serve the request, and its link to the clients is slow but open.
+// A client with more patience would get through.
+func (r *request) doubtSlowLinks(ctx context.Context, e *lab.Env, answers []probe) error {
+	if e.Links == nil || !hasAnswer(answers, silent) && !hasAnswer(answers, unreachable) {
+		return nil
+	}
+	now := look(ctx, e)
+	isDoubtful := func(p probe) bool {
+		return (p.answer == silent || p.answer == unreachable) && r.findSilenceLimit(e, now, p.server) > 0
+	}
+	if !slices.ContainsFunc(answers, isDoubtful) {
+		return nil // The rules are not read without need, because a host that is switched off can't list them.
+	}
+	ctx, stop := withoutDeadline(ctx)
+	defer stop()
+	ctx, cancel := context.WithTimeout(ctx, e.Spec.Long(lookLimit))
+	defer cancel()
+	rules, err := e.Links.Rules(ctx)
+	if err != nil {
+		return fmt.Errorf("could not tell whether a %s is refused or only delayed: %w", r.what, err)
+	}
+	for i, p := range answers {
+		if isDoubtful(p) && isOnlySlowed(rules, p.server) {
+			answers[i].answer = unclear
+			answers[i].err = errors.New("it runs, and its slow link to the clients may have caused the timeout")
+		}
+	}
+	return nil
+}
+
+// isOnlySlowed tells whether faults slow down the link between a member and the clients, and none cuts it.
+func isOnlySlowed(rules []lab.LinkRule, member string) (isSlowed bool) {
+	for _, link := range rules {
+		ends := []string{link.From, link.To}
+		if !slices.Contains(ends, member) || !slices.Contains(ends, "client") {
+			continue
+		}
+		if link.Rule.Drop || link.Rule.Reject {
+			return false
+		}
+		isSlowed = true
+	}
+	return isSlowed
 }
 
 // isQuorumUp tells whether enough voters answer to elect a leader.

@@ -51,7 +51,10 @@ func (r *request) check(ctx context.Context, e *lab.Env, through lab.Selector, w
 	if err != nil {
 		return err
 	}
-	if wantRefused {
+	if wantRefused && !hasAnswer(answers, accepted) {
+		if err := r.doubtSlowLinks(ctx, e, answers); err != nil {
+			return err
+		}
 		remarkOnLogin(e, answers)
 	}
 	if wantRefused && r.op.IsPut() {

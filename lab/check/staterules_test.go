@@ -145,7 +145,10 @@ func TestStatusesCountOnlyMembersThatAnswer(t *testing.T) {
 		l.then("it has another error").m1.Refuse(io.EOF)
 		l.cannotTell("listing member=m1 refused=true")
 		l.then("it times out").m1.Refuse(grpcstatus.Error(codes.Unknown, "context deadline exceeded"))
+		l.cannotTell("listing member=m1 refused=true", "only slow", "in 4s")
+		l.then("there is no leader").m1.loseLeader()
 		l.passes("listing member=m1 refused=true", "in 4s")
+		l.cannotTell("listing member=m1 refused=true serializable=true", "only slow")
 		l.then("without a quorum").m3.status.Absent = false
 		l.passes("listing member=m1 refused=true", "in 0s")
 

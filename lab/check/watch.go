@@ -88,7 +88,8 @@ func (w *Watch) judge(ctx context.Context, e *lab.Env, watch *etcd.Watch) error 
 		return &lab.Failure{What: "watch " + w.Name, Want: "silent", Got: "ended: " + ended.Error()}
 	}
 	if since := time.Since(watch.Last()); w.Silent && since < quiet {
-		return &lab.Failure{What: "watch " + w.Name, Want: "silent for " + quiet.String(), Got: "an event " + since.Round(time.Millisecond).String() + " ago"}
+		got := fmt.Sprintf("an event %s ago", since.Round(time.Millisecond))
+		return &lab.Failure{What: "watch " + w.Name, Want: "silent for " + quiet.String(), Got: got}
 	}
 	if n := len(watch.Events()); n < w.Events {
 		return &lab.Failure{What: "watch " + w.Name, Want: fmt.Sprintf("at least %d events", w.Events), Got: fmt.Sprint(n)}
