@@ -6,6 +6,7 @@ import (
 	"math"
 	"slices"
 
+	"github.com/etcdrill/etcdrill/lab"
 	"github.com/etcdrill/etcdrill/reports/results"
 	"github.com/etcdrill/etcdrill/reports/stats"
 )
@@ -31,7 +32,7 @@ type dotPlotRow struct {
 	Label       string
 	Cells       []string
 	IsDifferent bool
-	Median      dotPlotSpan
+	Median      *dotPlotSpan
 	Interval    *dotPlotSpan
 	Dots        []runDot
 }
@@ -57,12 +58,14 @@ func plotFigure(d *results.Drill, f results.Figure) dotPlot {
 		v := d.Variant(row.Variant)
 		drawn := dotPlotRow{
 			Label:       labelVariant(v),
-			Cells:       formatRow(f.Unit, row),
-			IsDifferent: showsDifference(row),
-			Median:      p.place(row.Median),
+			Cells:       formatRow(f.Metric, row),
+			IsDifferent: showsDifference(f.Metric, row),
 			Dots:        p.placeRuns(v.ListMeasured(), row.Count > maxRoundDots),
 		}
-		if row.Interval != nil {
+		if !f.IsAboutData() {
+			drawn.Median = new(p.place(row.Median))
+		}
+		if row.Interval != nil && !f.IsAboutData() {
 			drawn.Interval = new(p.place(*row.Interval))
 		}
 		p.Rows = append(p.Rows, drawn)
@@ -70,13 +73,14 @@ func plotFigure(d *results.Drill, f results.Figure) dotPlot {
 	return p
 }
 
-// setAxis chooses up to five round steps that reach the worst value.
+// setAxis chooses up to five round steps that reach the highest value.
 func (p *dotPlot) setAxis(rows []*results.Row) {
 	highest := 0.0
 	for _, row := range rows {
-		highest = max(highest, row.Worst.Low)
-		if !row.Worst.IsOpen() {
-			highest = max(highest, row.Worst.High)
+		value := row.Highest()
+		highest = max(highest, value.Low)
+		if !value.IsOpen() {
+			highest = max(highest, value.High)
 		}
 	}
 	highest = cmp.Or(highest, 1)
@@ -88,7 +92,7 @@ func (p *dotPlot) setAxis(rows []*results.Row) {
 			break
 		}
 	}
-	if p.metric.Unit == results.Count {
+	if p.metric.Unit == lab.UnitCount {
 		step = max(step, 1)
 	}
 
@@ -112,7 +116,7 @@ func (p *dotPlot) placeRuns(runs []*results.Run, onlyWorst bool) []runDot {
 	for _, run := range runs {
 		values := run.Figures[p.metric.Name]
 		if onlyWorst {
-			values = []stats.Range{stats.Worst(values)}
+			values = []stats.Range{p.metric.FindWorst(values)}
 		}
 		for _, v := range values {
 			dots = append(dots, runDot{

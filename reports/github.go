@@ -8,6 +8,7 @@ import (
 	"regexp"
 	"strings"
 
+	"github.com/etcdrill/etcdrill/lab"
 	"github.com/etcdrill/etcdrill/reports/results"
 )
 
@@ -47,6 +48,11 @@ func AnnotateResult(w io.Writer, r *results.Result) error {
 	var b strings.Builder
 	for _, sentence := range r.Missing {
 		b.WriteString(formatAnnotation("etcdrill", "", results.Problem{Text: sentence}))
+	}
+	if r.Regression != nil && r.Regression.Verdict != lab.Pass {
+		for _, s := range stateRegressions(r) {
+			b.WriteString(formatAnnotation("etcdrill", "", results.Problem{Text: s.Text}))
+		}
 	}
 	for _, v := range r.ListJudged() {
 		isMarked := map[int]bool{}

@@ -9,16 +9,15 @@ import (
 	"time"
 
 	"github.com/etcdrill/etcdrill/reports/results"
-	"github.com/etcdrill/etcdrill/reports/stats"
 )
 
 // writeSummaryCSV writes a row for each run, and two columns for each figure: its lower and its upper bound.
-// A fault in a repeat has its worst value.
+// A figure with a value for each round of a repeat has the worst one.
 func writeSummaryCSV(w io.Writer, r *results.Result) error {
 	header := []string{"drill", "variant", "driver", "verdict", "flaky", "seed", "started", "lost_writes", "title", "reason", "report"}
-	figures := listFigureNames(r)
-	for _, name := range figures {
-		header = append(header, csvText(name), csvText(name+"_at_most"))
+	figures := listMetrics(r)
+	for _, m := range figures {
+		header = append(header, csvText(m.Name), csvText(m.Name+"_at_most"))
 	}
 	out := csv.NewWriter(w)
 	if err := out.Write(header); err != nil {
@@ -42,21 +41,21 @@ func writeSummaryCSV(w io.Writer, r *results.Result) error {
 	return out.Error()
 }
 
-func listFigureNames(r *results.Result) []string {
-	var names []string
+func listMetrics(r *results.Result) []results.Metric {
+	var all []results.Metric
 	isListed := map[string]bool{}
 	for _, d := range r.Drills {
 		for _, f := range d.Figures {
 			if !isListed[f.Name] {
 				isListed[f.Name] = true
-				names = append(names, f.Name)
+				all = append(all, f.Metric)
 			}
 		}
 	}
-	return names
+	return all
 }
 
-func formatCSVRow(v *results.Variant, run *results.Run, figures []string) []string {
+func formatCSVRow(v *results.Variant, run *results.Run, figures []results.Metric) []string {
 	lost := ""
 	if run.LostWrites != nil {
 		lost = strconv.Itoa(*run.LostWrites)
@@ -74,9 +73,9 @@ func formatCSVRow(v *results.Variant, run *results.Run, figures []string) []stri
 		csvText(run.Reason),
 		csvText(run.Page),
 	}
-	for _, name := range figures {
-		values := run.Figures[name]
-		worst := stats.Worst(values)
+	for _, m := range figures {
+		values := run.Figures[m.Name]
+		worst := m.FindWorst(values)
 		switch {
 		case len(values) == 0, worst.IsOpen() && worst.Low == 0:
 			row = append(row, "", "")

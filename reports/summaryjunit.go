@@ -19,6 +19,9 @@ func writeSummaryJUnit(w io.Writer, r *results.Result) error {
 		c.end(lab.Error, r.Missing[0], strings.Join(r.Missing, "\n"))
 		doc.Suites = append(doc.Suites, junitSuite{Name: "etcdrill", Time: seconds(0), Cases: []junitCase{c}})
 	}
+	if r.Regression != nil {
+		doc.Suites = append(doc.Suites, newRegressionSuite(r))
+	}
 	for _, v := range r.ListJudged() {
 		doc.Suites = append(doc.Suites, newVariantSuite(v))
 	}
@@ -31,6 +34,18 @@ func writeSummaryJUnit(w io.Writer, r *results.Result) error {
 		doc.Errors += suite.Errors
 	}
 	return doc.write(w)
+}
+
+func newRegressionSuite(r *results.Result) junitSuite {
+	c := junitCase{Class: "etcdrill", Name: "no regression from the baseline", Time: seconds(0)}
+	if verdict := r.Regression.Verdict; verdict != lab.Pass {
+		var lines []string
+		for _, s := range stateRegressions(r) {
+			lines = append(lines, s.Text)
+		}
+		c.end(verdict, lines[0], strings.Join(lines, "\n"))
+	}
+	return junitSuite{Name: "baseline", Time: seconds(0), Cases: []junitCase{c}}
 }
 
 func newVariantSuite(v *results.Variant) junitSuite {

@@ -51,6 +51,12 @@ func (m *summaryMarkdown) write(r *results.Result) {
 	for _, sentence := range r.Missing {
 		fmt.Fprintf(m, "**%s**\n\n", md(sentence))
 	}
+	if findings := stateFindings(r); len(findings) > 0 {
+		for _, s := range findings {
+			fmt.Fprintf(m, "- %s\n", md(s.Text))
+		}
+		m.WriteByte('\n')
+	}
 	for _, v := range r.ListJudged() {
 		m.writeBadRuns(v)
 	}
@@ -93,15 +99,22 @@ func (m *summaryMarkdown) writeBadRuns(v *results.Variant) {
 
 func (m *summaryMarkdown) writeFigures(d *results.Drill) {
 	fmt.Fprintf(m, "### Figures of %s\n\n", md(d.Name))
+	main, others := d.SplitFigures()
+	m.writeTable(d, main)
+	if len(others) > 0 {
+		fmt.Fprintf(m, "<details>\n<summary>%s</summary>\n\n", lab.Counted(len(others), "more figure"))
+		m.writeTable(d, others)
+		m.WriteString("</details>\n\n")
+	}
+}
+
+func (m *summaryMarkdown) writeTable(d *results.Drill, figures []results.Figure) {
 	m.row("Figure", "Variant", "Median", "95% interval", "Worst", "Difference")
 	m.row("---", "---", "--:", "--:", "--:", "---")
-	for _, f := range d.Figures {
-		if !f.HasStatistics() {
-			continue
-		}
+	for _, f := range figures {
 		for _, row := range f.Rows {
-			names := []string{md(f.Title), md(labelVariant(d.Variant(row.Variant)))}
-			m.row(append(names, formatRow(f.Unit, row)...)...)
+			names := []string{md(titleFigure(f)), md(labelVariant(d.Variant(row.Variant)))}
+			m.row(append(names, formatRow(f.Metric, row)...)...)
 		}
 	}
 	m.WriteByte('\n')

@@ -25,6 +25,17 @@ func writeSummaryPage(w io.Writer, r *results.Result) error {
 	return d.template.ExecuteTemplate(w, FileSummary, summaryPage{Result: r, CSS: template.CSS(d.css + string(css))})
 }
 
+// foldedFigures is results.Drill.SplitFigures for the template.
+type foldedFigures struct {
+	Main   []results.Figure
+	Others []results.Figure
+}
+
+func splitFigures(d *results.Drill) (f foldedFigures) {
+	f.Main, f.Others = d.SplitFigures()
+	return f
+}
+
 func summaryFuncs() template.FuncMap {
 	return template.FuncMap{
 		"nameOutcome":        nameOutcome,
@@ -36,6 +47,9 @@ func summaryFuncs() template.FuncMap {
 		"explainRun":         explainRun,
 		"linkRun":            linkRun,
 		"plotFigure":         plotFigure,
+		"stateFindings":      stateFindings,
+		"titleFigure":        titleFigure,
+		"splitFigures":       splitFigures,
 		"cleanText":          cleanText,
 		"command":            command,
 		"firstBadRuns":       func(bad []*results.Run) []*results.Run { return bad[:min(len(bad), maxBadRuns)] },

@@ -14,7 +14,7 @@ import (
 const (
 	// maxBadRuns of one variant are explained in a summary for people.
 	maxBadRuns = 3
-	// maxDrillsInFull have all their figures in the terminal. Of more drills, only the differences are printed.
+	// maxDrillsInFull have their main figures in the terminal. Of more drills, only the differences are printed.
 	maxDrillsInFull = 5
 )
 
@@ -27,9 +27,15 @@ func Summary(w io.Writer, rs []*lab.Report) error {
 	return PrintResult(w, results.New(in), Options{})
 }
 
-// PrintResult prints a row for each drill and variant, the failures, and then the conclusion.
+// PrintResult prints the findings of a comparison, a row for each drill and variant, the failures, and then the conclusion.
 func PrintResult(w io.Writer, r *results.Result, o Options) error {
 	var b strings.Builder
+	if findings := stateFindings(r); len(findings) > 0 {
+		for _, s := range findings {
+			writeHanging(&b, "", s.Text, o)
+		}
+		b.WriteByte('\n')
+	}
 	table := [][]string{{"VERDICT", "DRILL", "PASSED", "NO WRITES", "LOST"}}
 	for _, v := range r.ListJudged() {
 		passed := fmt.Sprintf("%d of %d", v.Passed, len(v.Runs))
@@ -95,11 +101,14 @@ func writeBadRuns(b *strings.Builder, v *results.Variant, o Options) {
 
 func writeStatistics(b *strings.Builder, r *results.Result, o Options) {
 	drills := slices.DeleteFunc(slices.Clone(r.Drills), func(d *results.Drill) bool { return !d.HasStatistics() })
-	isBrief := len(drills) > maxDrillsInFull
+	isBrief := len(drills) > maxDrillsInFull && !o.Verbose
 	for _, d := range drills {
-		figures := slices.DeleteFunc(slices.Clone(d.Figures), func(f results.Figure) bool {
-			return !f.HasStatistics() || isBrief && !slices.ContainsFunc(f.Rows, showsDifference)
-		})
+		figures, others := d.SplitFigures()
+		if o.Verbose {
+			figures, others = append(figures, others...), nil
+		} else if isBrief {
+			figures = slices.DeleteFunc(figures, func(f results.Figure) bool { return !hasDifference(f) })
+		}
 		if len(figures) == 0 {
 			continue
 		}
@@ -110,6 +119,9 @@ func writeStatistics(b *strings.Builder, r *results.Result, o Options) {
 		} else {
 			writeComparison(b, d, figures, o)
 		}
+		if len(others) > 0 && !isBrief {
+			fmt.Fprintf(b, "  The page has %s, and -v prints all.\n", lab.Counted(len(others), "more figure"))
+		}
 	}
 	if isBrief {
 		fmt.Fprintf(b, "\nThe page has the figures of all %d drills.\n", len(drills))
@@ -119,7 +131,7 @@ func writeStatistics(b *strings.Builder, r *results.Result, o Options) {
 func writeMedians(b *strings.Builder, figures []results.Figure) {
 	table := [][]string{{"  FIGURE", "MEDIAN", "95% INTERVAL", "WORST", ""}}
 	for _, f := range figures {
-		table = append(table, append([]string{"  " + oneLine(f.Title)}, formatRow(f.Unit, f.Rows[0])...))
+		table = append(table, append([]string{"  " + oneLine(f.Title)}, formatRow(f.Metric, f.Rows[0])...))
 	}
 	columns(b, table, 4)
 }
@@ -133,9 +145,9 @@ func writeComparison(b *strings.Builder, d *results.Drill, figures []results.Fig
 	table := [][]string{{"", "MEDIAN", "95% INTERVAL", "WORST", "DIFFERENCE"}}
 	titles := map[int]string{} // Each goes above the row with its index.
 	for _, f := range figures {
-		titles[len(table)] = "  " + oneLine(f.Title) + "\n"
+		titles[len(table)] = "  " + titleFigure(f) + "\n"
 		for _, row := range f.Rows {
-			table = append(table, append([]string{fmt.Sprintf("    #%d", row.Variant)}, formatRow(f.Unit, row)...))
+			table = append(table, append([]string{fmt.Sprintf("    #%d", row.Variant)}, formatRow(f.Metric, row)...))
 		}
 	}
 

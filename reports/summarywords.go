@@ -6,7 +6,6 @@ import (
 	"math"
 	"net/url"
 	"slices"
-	"strconv"
 	"strings"
 
 	"github.com/etcdrill/etcdrill/lab"
@@ -30,6 +29,9 @@ func describeOutcome(r *results.Result) string {
 	}
 	if r.HasLoss() {
 		sentence += "; " + lab.Counted(*r.LostWrites, "acknowledged write") + " lost"
+	}
+	if findings := summarizeFindings(r); findings != "" {
+		sentence += "; " + findings
 	}
 	if len(r.Missing) > 0 {
 		sentence += "; incomplete"
@@ -66,7 +68,7 @@ func describeWorstOutage(runs ...*results.Run) string {
 	if len(outages) == 0 {
 		return "-"
 	}
-	return formatRange(results.Seconds, stats.Worst(outages))
+	return formatRange(lab.UnitSeconds, stats.Highest(outages))
 }
 
 func describeVariantOutage(v *results.Variant) string { return describeWorstOutage(v.Runs...) }
@@ -95,19 +97,14 @@ func linkRun(run *results.Run) string {
 	return (&url.URL{Path: run.Page}).String()
 }
 
-func formatValue(unit results.Unit, v float64) string {
-	switch unit {
-	case results.Seconds:
-		return formatDuration(v)
-	case results.Bytes:
-		return lab.Bytes(v).Rounded()
-	case results.Share:
+func formatValue(unit lab.Unit, v float64) string {
+	if unit == lab.UnitShare { // Shares that differ may round to the same whole percentage.
 		return fmt.Sprintf("%.3g%%", 100*v)
 	}
-	return strconv.FormatFloat(v, 'f', -1, 64)
+	return unit.Format(v)
 }
 
-func formatRange(unit results.Unit, r stats.Range) string {
+func formatRange(unit lab.Unit, r stats.Range) string {
 	low := formatValue(unit, r.Low)
 	high := formatValue(unit, r.High)
 	switch {
@@ -123,34 +120,43 @@ func formatRange(unit results.Unit, r stats.Range) string {
 	return low + " to " + high
 }
 
-func formatInterval(unit results.Unit, interval *stats.Range) string {
+func formatInterval(unit lab.Unit, interval *stats.Range) string {
 	if interval == nil {
 		return "needs 6 runs"
 	}
 	return formatRange(unit, *interval)
 }
 
-// formatRow returns the median, its interval, the worst value and the difference.
-func formatRow(unit results.Unit, row *results.Row) []string {
-	return []string{
-		formatRange(unit, row.Median),
-		formatInterval(unit, row.Interval),
-		formatRange(unit, row.Worst),
-		describeDifference(unit, row),
+// formatRow returns the median, its interval, the worst value and the difference. Damage to data gets no median, which would hide it.
+func formatRow(m results.Metric, row *results.Row) []string {
+	median, interval := formatRange(m.Unit, row.Median), formatInterval(m.Unit, row.Interval)
+	if m.IsAboutData() {
+		median, interval = "-", "-"
 	}
+	return []string{median, interval, formatRange(m.Unit, row.Worst), describeDifference(m, row)}
 }
 
-func showsDifference(row *results.Row) bool {
-	return row.Difference != nil && row.Difference.Direction != stats.NotShown
+// titleFigure adds the name by which the findings, `expect` and the CSV know a figure.
+func titleFigure(f results.Figure) string { return oneLine(f.Title + " (" + f.Name + ")") }
+
+func showsDifference(m results.Metric, row *results.Row) bool {
+	return results.Comparison{Metric: m, Row: row}.Finding() != results.NoFinding
 }
 
-func describeDifference(unit results.Unit, row *results.Row) string {
+func hasDifference(f results.Figure) bool {
+	return slices.ContainsFunc(f.Rows, func(row *results.Row) bool { return showsDifference(f.Metric, row) })
+}
+
+func describeDifference(m results.Metric, row *results.Row) string {
 	d := row.Difference
+	c := results.Comparison{Metric: m, Row: row}
 	switch {
 	case d == nil:
 		return ""
-	case showsDifference(row):
-		return describeChange(unit, row)
+	case c.HasDamageOnOneSide():
+		return string(c.Finding())
+	case showsDifference(m, row):
+		return describeChange(m.Unit, row)
 	case d.RunsNeeded > 0:
 		return fmt.Sprintf("no difference shown (needs %d+ runs)", d.RunsNeeded)
 	case d.Detectable == nil:
@@ -158,10 +164,10 @@ func describeDifference(unit results.Unit, row *results.Row) string {
 	case *d.Detectable == 0:
 		return "no difference shown (no scatter)"
 	}
-	return fmt.Sprintf("no difference shown (±%s)", formatValue(unit, *d.Detectable))
+	return fmt.Sprintf("no difference shown (±%s)", formatValue(m.Unit, *d.Detectable))
 }
 
-func describeChange(unit results.Unit, row *results.Row) string {
+func describeChange(unit lab.Unit, row *results.Row) string {
 	d := row.Difference
 	sign, size := "+", d.Change.Low
 	if d.Direction == stats.Lower {
@@ -173,7 +179,7 @@ func describeChange(unit results.Unit, row *results.Row) string {
 		return "tends to be " + string(d.Direction)
 	case d.Change.Low != d.Change.High:
 		return fmt.Sprintf("%s by at least %s", d.Direction, formatValue(unit, size))
-	case unit == results.Share:
+	case unit == lab.UnitShare:
 		return fmt.Sprintf("%s%.3g points", sign, 100*size)
 	case before == 0:
 		return sign + formatValue(unit, size)
@@ -190,9 +196,12 @@ func explainComparisons(r *results.Result) string {
 	if slices.ContainsFunc(r.ListVariants(), func(v *results.Variant) bool { return v.IsBaseline }) {
 		reference = "baseline"
 	}
+	figures := "all figures"
+	if slices.ContainsFunc(r.ListCompared(), func(c results.Comparison) bool { return c.IsExpected }) {
+		figures = "the expected figures, and 5% over the others"
+	}
 	return fmt.Sprintf("Differences are from the %s. The chance that noise shows as one is at most 5%% over %s. "+
-		"Where none is shown, there may still be one: ± is the size that such runs show four times in five.",
-		reference, lab.Counted(r.Comparisons, "comparison"))
+		"Where none is shown, there may still be one: ± is the size that such runs show four times in five.", reference, figures)
 }
 
 // describeRepeats has a sentence for each figure of a fault that one run has injected several times.

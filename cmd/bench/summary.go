@@ -79,9 +79,11 @@ func copyRun(from, to string, copies int) error {
 		r.ID = fmt.Sprint("copy-", i)
 		r.Started = r.Started.Add(time.Minute)
 		r.Environment[results.KeyVariant] = fmt.Sprint("half=", i%2)
-		for n := range r.Faults {
-			outage := 1 + random.Float64()
-			r.Faults[n].NoWrites = &lab.OutageLength{AtLeast: outage, AtMost: &outage}
+		for n := range r.Measurements {
+			if m := &r.Measurements[n]; m.Term == "outage" {
+				m.AtLeast = 1 + random.Float64()
+				m.AtMost = new(m.AtLeast)
+			}
 		}
 
 		dir := filepath.Join(to, r.ID)

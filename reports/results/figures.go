@@ -1,153 +1,150 @@
 package results
 
 import (
+	"slices"
+
 	"github.com/etcdrill/etcdrill/lab"
 	"github.com/etcdrill/etcdrill/reports/stats"
 )
 
-// Unit is what the values of a figure count.
-type Unit string
-
-// A Share is between 0 and 1.
-const (
-	Seconds Unit = "seconds"
-	Count   Unit = "count"
-	Share   Unit = "share"
-	Bytes   Unit = "bytes"
-)
-
-// Metric is something that runs measure. It is never negative, and higher is worse.
+// Metric describes a quantity that runs have measured. Its values are never negative.
 type Metric struct {
-	// Name is the term of `expect`, where there is one.
-	Name  string `json:"name"`
-	Title string `json:"title"`
-	Unit  Unit   `json:"unit"`
+	// Name is the quantity as it is written in `expect`.
+	Name           string   `json:"name"`
+	Title          string   `json:"title"`
+	Unit           lab.Unit `json:"unit"`
+	HigherIsBetter bool     `json:"higher_is_better,omitempty"`
+	// IsExpected says that the drill names the quantity. The drill of a baseline doesn't count.
+	IsExpected bool `json:"expected,omitempty"`
 
-	// grows says that the value can only rise while a run goes on.
-	grows bool
+	quantity lab.Quantity
+	term     lab.Term
 }
 
-type measurement struct {
-	Metric
-	value stats.Range
+func newMetric(q lab.Quantity) Metric {
+	term := lab.FindTerm(q.Term)
+	return Metric{Name: q.Name(), Title: q.Title(), Unit: term.Unit, HigherIsBetter: term.HigherIsBetter, quantity: q, term: term}
 }
 
-// listMeasurements has all figures that are taken from a report, in the order in which they are shown. A name
-// may come several times, as for a fault in a repeat. A figure that no run has measured is not shown.
-// Lost writes don't belong here: a median would hide them.
-func listMeasurements(r *lab.Report) []measurement {
-	var all []measurement
-	add := func(name, title string, unit Unit, value stats.Range) {
-		all = append(all, measurement{Metric{Name: name, Title: title, Unit: unit}, value})
-	}
-	addGrowing := func(name, title string, unit Unit, value stats.Range) {
-		all = append(all, measurement{Metric{Name: name, Title: title, Unit: unit, grows: true}, value})
-	}
+// IsAboutData tells whether the metric counts lost writes or other damage, which no median may hide.
+func (m Metric) IsAboutData() bool { return m.term.Topic == lab.AboutData }
 
-	for _, f := range r.Faults {
-		if f.Reset {
-			continue
+// FindWorst returns the worst of some values.
+func (m Metric) FindWorst(values []stats.Range) stats.Range {
+	if m.HigherIsBetter {
+		return stats.Lowest(values)
+	}
+	return stats.Highest(values)
+}
+
+func (m Metric) worseDirection() stats.Direction {
+	if m.HigherIsBetter {
+		return stats.Lower
+	}
+	return stats.Higher
+}
+
+// series has the measurements of one quantity in one run. It is empty if the run has none.
+type series struct {
+	whole  *lab.Measurement
+	rounds []*lab.Measurement
+}
+
+func groupByQuantity(measurements []lab.Measurement) map[lab.Quantity]series {
+	groups := map[lab.Quantity]series{}
+	for i := range measurements {
+		m := &measurements[i]
+		s := groups[m.Quantity]
+		if m.Round == 0 {
+			s.whole = m
+		} else {
+			s.rounds = append(s.rounds, m)
 		}
-		add("outage."+f.Name, "No writes during "+f.Name, Seconds, rangeOfOutage(f.NoWrites))
-		add("read-outage."+f.Name, "No reads during "+f.Name, Seconds, rangeOfOutage(f.NoReads))
-		add("etcd-outage."+f.Name, "No etcd writes during "+f.Name, Seconds, rangeOfOutage(f.EtcdNoWrites))
+		groups[m.Quantity] = s
 	}
-	for _, p := range r.Periods {
-		all = append(all, measurePeriod(p)...)
-	}
-	for _, p := range r.Probes {
-		addGrowing("probe-outage."+p.Name, "Longest outage of probe "+p.Name, Seconds, rangeOfProbe(p))
-	}
-	if g := r.GameDay; g != nil && g.RecoverySeconds != nil {
-		add("rto", "Time to recover", Seconds, stats.Exactly(*g.RecoverySeconds))
-	}
-
-	addGrowing("outage", "Longest time without writes", Seconds, rangeOfOutage(r.NoWrites))
-	addGrowing("total-outage", "Total time without writes", Seconds, rangeOfTotalOutage(r))
-	addGrowing("read-outage", "Longest time without reads", Seconds, rangeOfOutage(r.NoReads))
-	if writes, ok := r.Latency["write"]; ok {
-		add("latency.p50", "Write latency, p50", Seconds, rangeOfSamples(writes.P50, writes.Count))
-		add("latency.p99", "Write latency, p99", Seconds, rangeOfSamples(writes.P99, writes.Count))
-		add("unanswered", "Unanswered share of all writes", Share, stats.Exactly(writes.Unanswered))
-	}
-	if reads, ok := r.Latency["read"]; ok {
-		add("read-latency.p50", "Read latency, p50", Seconds, rangeOfSamples(reads.P50, reads.Count))
-		add("read-latency.p99", "Read latency, p99", Seconds, rangeOfSamples(reads.P99, reads.Count))
-	}
-	addGrowing("elections", "Elections", Count, rangeOfElections(r.Elections))
-	if r.PeakMemory > 0 {
-		addGrowing("memory", "Highest memory of a member", Bytes, stats.Exactly(float64(r.PeakMemory)))
-	}
-	addGrowing("duration", "Duration of the run", Seconds, stats.Exactly(r.Duration))
-	return all
+	return groups
 }
 
-// measurePeriod returns the figures of each round of a fault or a named step.
-func measurePeriod(p lab.Period) []measurement {
-	if p.Kind == lab.PeriodBefore {
-		return nil
-	}
-	var all []measurement
-	add := func(term, title string, unit Unit, value stats.Range) {
-		all = append(all, measurement{Metric{Name: term + "." + p.Name, Title: title + " during " + p.Name, Unit: unit}, value})
-	}
-
-	rounds := p.Rounds
-	if len(rounds) == 0 {
-		rounds = []lab.Figures{p.Figures}
-	}
-	for _, f := range rounds {
-		if p.Kind == lab.PeriodStep { // That of a fault is in older records too, which have no periods.
-			add("outage", "No writes", Seconds, rangeOfOutage(f.NoWrites))
-		}
-		add("latency.p99", "Write p99", Seconds, rangeOfSamples(f.Writes.P99, f.Writes.Count))
-		add("read-latency.p99", "Read p99", Seconds, rangeOfSamples(f.Reads.P99, f.Reads.Count))
-		add("failed", "Failed requests", Share, rangeOfSamples(f.Requests.FailedShare(), f.Requests.Sent))
-	}
-	return all
-}
-
-// rangeOfSamples keeps a time without any answer from looking fast.
-func rangeOfSamples(value float64, samples int) stats.Range {
-	if samples == 0 {
+func rangeOf(m *lab.Measurement) stats.Range {
+	switch {
+	case m == nil || m.Unknown != "":
 		return unknown()
+	case m.AtMost == nil || m.IsEndless:
+		return stats.AtLeast(m.AtLeast)
 	}
-	return stats.Exactly(value)
+	return stats.Range{Low: m.AtLeast, High: *m.AtMost}
 }
 
 func unknown() stats.Range { return stats.AtLeast(0) }
 
-func rangeOfOutage(l *lab.OutageLength) stats.Range {
+// listMetrics returns what the runs have measured, beginning with what they expect.
+func listMetrics(runs []*Run, isBaseline map[*Run]bool) []Metric {
+	var metrics []Metric
+	places := map[lab.Quantity]int{}
+	isShown := map[lab.Quantity]bool{}
+	for _, run := range runs {
+		for _, m := range run.measurements {
+			if _, isKnown := places[m.Quantity]; !isKnown {
+				places[m.Quantity] = len(metrics)
+				metrics = append(metrics, newMetric(m.Quantity))
+			}
+			metric := &metrics[places[m.Quantity]]
+			metric.IsExpected = metric.IsExpected || m.IsExpected && !isBaseline[run]
+			isShown[m.Quantity] = isShown[m.Quantity] || metric.IsExpected || metric.isTelling(m)
+		}
+	}
+
+	var expected, others []Metric
+	for _, m := range metrics {
+		if m.IsExpected {
+			expected = append(expected, m)
+		} else if isShown[m.quantity] {
+			others = append(others, m)
+		}
+	}
+	return append(expected, others...)
+}
+
+// isTelling chooses among the measurements that the drill doesn't expect. Each further one makes it harder to prove a difference.
+func (m Metric) isTelling(measured lab.Measurement) bool {
 	switch {
-	case l == nil:
-		return unknown()
-	case l.AtMost == nil:
-		return stats.AtLeast(l.AtLeast)
+	case measured.Unknown != "" || measured.Period == string(lab.PeriodBefore):
+		return false
+	case m.IsAboutData():
+		return measured.AtLeast > 0
 	}
-	return stats.Range{Low: l.AtLeast, High: *l.AtMost}
+	return slices.Contains([]string{"", "p50", "p99"}, measured.Percentile)
 }
 
-func rangeOfTotalOutage(r *lab.Report) stats.Range {
-	if total, _ := lab.SumWriteOutages(r.Outages, r.NoWrites); total != nil {
-		return rangeOfOutage(total)
+// isWorstRound tells whether the figure of all rounds together is that of the worst one, as with an outage. A sum or a percentile isn't.
+func (s series) isWorstRound(m Metric) bool {
+	var values []stats.Range
+	for _, round := range s.rounds {
+		values = append(values, rangeOf(round))
 	}
-	return rangeOfOutage(r.NoWrites)
+	return len(values) == 0 || m.FindWorst(values) == rangeOf(s.whole)
 }
 
-func rangeOfElections(c *lab.ElectionCount) stats.Range {
-	switch {
-	case c == nil:
-		return unknown()
-	case c.AtMost == nil:
-		return stats.AtLeast(float64(c.AtLeast))
+// setFigures gives each run its values for a metric. Each round of a repeat is a value, unless that would lose the figure
+// on which the verdict rests.
+func setFigures(m Metric, runs []*Run) {
+	needsWhole := m.IsExpected && slices.ContainsFunc(runs, func(r *Run) bool { return !r.series[m.quantity].isWorstRound(m) })
+	for _, run := range runs {
+		s := run.series[m.quantity]
+		measured := s.rounds
+		if needsWhole || len(measured) == 0 {
+			measured = []*lab.Measurement{s.whole}
+		}
+		for _, one := range measured {
+			value := rangeOf(one)
+			if run.endedEarly && m.term.Grows && m.quantity.Period == "" { // Otherwise, failing early would look like an improvement.
+				value = stats.AtLeast(value.Low)
+			}
+			run.Figures[m.Name] = append(run.Figures[m.Name], value)
+			if !value.IsOpen() && one.IsNone() {
+				value = stats.Exactly(0)
+			}
+			run.noticed[m.Name] = append(run.noticed[m.Name], value)
+		}
 	}
-	return stats.Range{Low: float64(c.AtLeast), High: float64(*c.AtMost)}
-}
-
-func rangeOfProbe(p lab.ProbeReport) stats.Range {
-	longest, isOpen := lab.FindLongestSpan(p.Outages, nil, "")
-	if isOpen || !p.Held {
-		return stats.AtLeast(longest)
-	}
-	return stats.Exactly(longest)
 }

@@ -1,6 +1,7 @@
 package results
 
 import (
+	"cmp"
 	"fmt"
 	"maps"
 	"slices"
@@ -29,6 +30,40 @@ func (r *Result) noteWarnings(d *Drill) {
 			r.note("%s had a warning in %s: %s.", v.Name(), lab.Counted(len(warnings), "run"), warnings[0])
 		}
 	}
+}
+
+// noteOverload says in which runs the figures may be those of a busy machine.
+func (r *Result) noteOverload() {
+	var variants []string
+	example := ""
+	for _, v := range r.ListVariants() {
+		count := 0
+		for _, run := range v.Runs {
+			if evidence := findOverload(run.report); evidence != "" {
+				example = cmp.Or(example, evidence)
+				count++
+			}
+		}
+		if count > 0 {
+			variants = append(variants, fmt.Sprintf("%d of %s of %s", count, lab.Counted(len(v.Runs), "run"), v.Name()))
+		}
+	}
+	if len(variants) > 0 {
+		r.note("The machine was overloaded in %s. In the first of them, %s. Such figures may say more about the machine than about etcd.",
+			lab.JoinFirst(variants, 5), example)
+	}
+}
+
+func findOverload(r *lab.Report) (evidence string) {
+	for _, p := range r.Periods {
+		if p.Kind != lab.PeriodBefore {
+			evidence = cmp.Or(evidence, p.Overload)
+		}
+	}
+	for _, e := range r.Expect {
+		evidence = cmp.Or(evidence, e.Overload)
+	}
+	return evidence
 }
 
 // noteOrigins says what else, besides their labels, may explain a difference between variants.

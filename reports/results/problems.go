@@ -16,24 +16,49 @@ type Problem struct {
 	Text string `json:"text"`
 }
 
-// listProblems returns the steps and expectations that decided the verdict, or else the run's reason.
+// listProblems returns the steps and expectations that decided the verdict, and the steps with an error, or else the run's reason.
 func listProblems(r *lab.Report, d *lab.Drill) []Problem {
 	var problems []Problem
 	for _, s := range r.Steps {
-		if s.Verdict == r.Verdict && !hasBadPart(r, s) {
-			problems = append(problems, Problem{Line: s.Line, Text: fmt.Sprintf("%s %s: %s", s.Kind, s.Name, s.Reason)})
+		if isHiddenError(r, s) {
+			problems = append(problems, Problem{Line: s.Line, Text: "error in " + describeStep(s)})
+		} else if s.Verdict == r.Verdict && !hasBadPart(r, s) {
+			problems = append(problems, Problem{Line: s.Line, Text: describeStep(s)})
 		}
 	}
 	for _, e := range r.Expect {
 		// After an error nothing can be measured, which is only a symptom.
 		if e.Verdict == r.Verdict && e.Verdict != lab.Error {
-			problems = append(problems, Problem{Line: findExpectation(d, e.Text), Text: e.Text + ": measured " + e.Measured})
+			text := e.Text + ": measured " + e.Measured
+			if e.Overload != "" {
+				text += " (this machine was overloaded: " + e.Overload + ")"
+			}
+			problems = append(problems, Problem{Line: findExpectation(d, e.Text), Text: text})
 		}
 	}
 	if len(problems) == 0 || r.Interrupted && r.Verdict != lab.Fail {
 		return []Problem{{Text: r.Reason}}
 	}
 	return problems
+}
+
+func describeStep(s lab.StepReport) string { return fmt.Sprintf("%s %s: %s", s.Kind, s.Name, s.Reason) }
+
+// isHiddenError tells whether a step had an error that the run's verdict doesn't show. A drill that was cut short by it
+// would read as a finding about etcd.
+func isHiddenError(r *lab.Report, s lab.StepReport) bool {
+	return s.Verdict == lab.Error && r.Verdict != lab.Error && !hasBadPart(r, s)
+}
+
+// addStepErrors returns the run's reason, with the errors that it leaves out.
+func addStepErrors(r *lab.Report) string {
+	reason := r.Reason
+	for _, s := range r.Steps {
+		if isHiddenError(r, s) && !strings.Contains(reason, s.Reason) {
+			reason += "; error in " + describeStep(s)
+		}
+	}
+	return reason
 }
 
 // hasBadPart tells whether a step such as repeat only passes on the verdict of a step inside it.

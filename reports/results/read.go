@@ -41,10 +41,10 @@ type Saved struct {
 	Unread []string
 }
 
-// Rejudge computes the report of a run that has none, for example because it was killed.
+// Rejudge computes the report of a run from its record.
 type Rejudge func(ctx context.Context, dir string) (*lab.Report, error)
 
-// Read finds the runs in and below some directories. If rejudge is nil, a run without a report is unread.
+// Read finds the runs in and below some directories. A run without a report, such as a killed one, needs rejudge.
 // It only fails if ctx ends.
 func Read(ctx context.Context, dirs []string, rejudge Rejudge) (Saved, error) {
 	r := reader{rejudge: rejudge, visited: map[string]bool{}, byIdentity: map[string]*Run{}}
@@ -55,6 +55,26 @@ func Read(ctx context.Context, dirs []string, rejudge Rejudge) (Saved, error) {
 	}
 	sortByStart(r.Runs)
 	return r.Saved, ctx.Err()
+}
+
+// MeasureOldRuns judges the records of runs again whose reports are older than measurements. Their verdicts and files
+// stay as they are. A run without a whole record keeps the figures that its report has. The sentences qualify the result.
+func MeasureOldRuns(ctx context.Context, runs []*Run, measure Rejudge) (sentences []string) {
+	for _, run := range runs {
+		if len(run.report.Measurements) > 0 || !IsRun(run.Dir) || ctx.Err() != nil {
+			continue
+		}
+		now, err := measure(ctx, run.Dir)
+		if err != nil {
+			sentences = append(sentences, fmt.Sprintf("%s only has the figures of its saved report: %s.", run.ID, err))
+			continue
+		}
+		run.measurements = now.Measurements
+		if run.Verdict == lab.Pass && now.Verdict != lab.Pass {
+			sentences = append(sentences, fmt.Sprintf("%s was saved as a pass, but its verdict today is %s: %s.", run.ID, now.Verdict, now.Reason))
+		}
+	}
+	return sentences
 }
 
 func sortByStart(runs []*Run) {

@@ -29,6 +29,8 @@ type Result struct {
 	// Notes qualify the result without changing its verdict.
 	Notes       []string `json:"notes"`
 	Comparisons int      `json:"comparisons"`
+	// Regression is nil unless a limit was set. Its verdict is part of the result's.
+	Regression *Regression `json:"regression,omitempty"`
 	// Drills has the worst verdicts first.
 	Drills []*Drill `json:"drills"`
 
@@ -50,6 +52,8 @@ type Input struct {
 	Runs  []*Run
 	// Baseline has the runs to compare with. They don't count for the verdict.
 	Baseline []*Run
+	// MaxRegression is the share by which the expected figures may be worse than in the baseline. It may be nil.
+	MaxRegression *float64
 	// Planned is set by the command that has just made the runs. If it is 0, the runs say what belongs with them.
 	Planned int
 	Missing []string
@@ -77,7 +81,11 @@ func New(in Input) *Result {
 	}
 
 	r.addDrills(groupByDrill(runs), groupByDrill(in.Baseline))
+	r.noteOverload()
 	r.compare()
+	if in.MaxRegression != nil {
+		r.limitRegression(*in.MaxRegression)
+	}
 	return r
 }
 

@@ -51,8 +51,8 @@ func TestVariantsAreComparedWithTheFirstThatWasTyped(t *testing.T) {
 		t.Errorf("first is %q, difference %+v", d.Variants[0].Label, rows[1].Difference)
 	}
 	const leastP = 2.0 / 184756 // Of all ways to split 20 runs in half, two have no overlap.
-	if factor := rows[1].Difference.P / leastP; int(factor+0.5) != len(d.Figures) {
-		t.Errorf("p allows for %.1f of %d comparisons", factor, len(d.Figures))
+	if factor := rows[1].Difference.P / leastP; int(factor+0.5) != countTests(r.ListCompared()) {
+		t.Errorf("p allows for %.1f tests", factor)
 	}
 }
 

@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/etcdrill/etcdrill/lab"
+	"github.com/etcdrill/etcdrill/lab/judge"
 	"github.com/etcdrill/etcdrill/reports/stats"
 )
 
@@ -52,8 +53,15 @@ type Run struct {
 	// Dir is empty for a run without a record.
 	Dir string `json:"-"`
 
-	report *lab.Report
-	setup  setup
+	report       *lab.Report
+	setup        setup
+	measurements []lab.Measurement
+
+	// These are set together with Figures.
+	series     map[lab.Quantity]series
+	endedEarly bool
+	// noticed is Figures with 0 for each value that is too small to be measured, such as an outage of under 20ms.
+	noticed map[string][]stats.Range
 }
 
 // setup is what the runs of a drill must share to be one sample.
@@ -80,12 +88,17 @@ func NewRun(dir string, r *lab.Report) *Run {
 		report:      r,
 		setup:       setup{variant: NameVariant(r), driver: r.Driver, options: extractOptions(r.Repeat)},
 	}
+	upgraded := *r
+	judge.Upgrade(&upgraded)
+	run.measurements = upgraded.Measurements
+
 	d := readDrill(dir)
 	if d.Source != "" {
 		run.setup.text = Digest(strings.TrimSpace(d.Source))
 	}
 	if run.IsBad() {
 		run.Problems = listProblems(r, d)
+		run.Reason = addStepErrors(r)
 	}
 	return run
 }

@@ -1,7 +1,6 @@
 package results
 
 import (
-	"math"
 	"slices"
 
 	"github.com/etcdrill/etcdrill/lab"
@@ -21,20 +20,45 @@ type Row struct {
 	stats.Summary
 	// Difference is nil if the variant is compared with none.
 	Difference *stats.Difference `json:"difference,omitempty"`
+	// Regression says whether an expected figure keeps within Result.Regression. It is empty without such a limit.
+	Regression lab.Verdict `json:"regression,omitempty"`
 
 	sample    stats.Sample
+	noticed   stats.Sample // See Run.noticed.
 	reference *Row
 }
 
 // Reference returns the row that Difference is about.
 func (r *Row) Reference() *Row { return r.reference }
 
-// ListRepeated returns the figures that one run has measured several times, each with one row.
+// Highest returns the highest value, which is not the worst one of each metric.
+func (r *Row) Highest() stats.Range { return stats.Highest(slices.Concat(r.sample...)) }
+
+// ListRepeated returns the main figures that one run has measured in several rounds, each with one row.
 func ListRepeated(report *lab.Report) []Figure {
-	run := &Run{report: report}
-	d := Drill{Variants: []*Variant{{Number: 1, Runs: []*Run{run}}}}
-	d.summarize()
-	return slices.DeleteFunc(d.Figures, func(f Figure) bool { return f.Rows[0].Count < 2 })
+	run := NewRun("", report)
+	groups := groupByQuantity(run.measurements)
+	var figures []Figure
+	for _, m := range listMetrics([]*Run{run}, nil) {
+		var values []stats.Range
+		for _, round := range groups[m.quantity].rounds {
+			values = append(values, rangeOf(round))
+		}
+		isMain := slices.Contains([]string{"outage", "read-outage", "etcd-outage", "failed"}, m.term.Name) || m.quantity.Percentile == "p99"
+		if len(values) < 2 || !isMain && !m.IsExpected {
+			continue
+		}
+		if row := newRow(m, stats.Sample{values}); row.Worst != unknown() {
+			figures = append(figures, Figure{Metric: m, Rows: []*Row{row}})
+		}
+	}
+	return figures
+}
+
+func newRow(m Metric, sample stats.Sample) *Row {
+	row := &Row{Summary: stats.Summarize(sample), sample: sample}
+	row.Worst = m.FindWorst(slices.Concat(sample...))
+	return row
 }
 
 // summarize sets the figures of the drill and of its runs.
@@ -44,14 +68,18 @@ func (d *Drill) summarize() {
 		figure := Figure{Metric: metric}
 		rows := map[int]*Row{}
 		for _, v := range d.Variants {
-			var sample stats.Sample
+			var sample, noticed stats.Sample
 			for _, run := range v.ListMeasured() {
 				sample = append(sample, run.Figures[metric.Name])
+				noticed = append(noticed, run.noticed[metric.Name])
 			}
 			if len(sample) == 0 {
 				continue
 			}
-			row := &Row{Variant: v.Number, Summary: stats.Summarize(sample), sample: sample, reference: rows[v.ComparedWith]}
+			row := newRow(metric, sample)
+			row.Variant = v.Number
+			row.noticed = noticed
+			row.reference = rows[v.ComparedWith]
 			rows[v.Number] = row
 			figure.Rows = append(figure.Rows, row)
 		}
@@ -62,25 +90,25 @@ func (d *Drill) summarize() {
 // measure returns the metrics that any run has measured, and gives each run values for all of them.
 func (d *Drill) measure() []Metric {
 	var runs []*Run
+	isBaseline := map[*Run]bool{}
 	for _, v := range d.Variants {
-		runs = append(runs, v.ListMeasured()...)
+		for _, run := range v.ListMeasured() {
+			runs = append(runs, run)
+			isBaseline[run] = v.IsBaseline
+		}
 	}
 	// The run that came furthest decides the order of the metrics.
 	slices.SortStableFunc(runs, func(a, b *Run) int { return len(b.report.Steps) - len(a.report.Steps) })
 
-	var metrics []Metric
-	isListed := map[string]bool{}
 	for _, run := range runs {
-		for _, m := range listMeasurements(run.report) {
-			if m.value != unknown() && !isListed[m.Name] {
-				isListed[m.Name] = true
-				metrics = append(metrics, m.Metric)
-			}
-		}
+		run.series = groupByQuantity(run.measurements)
+		run.endedEarly = run.Verdict != lab.Pass && countDrillSteps(run.report) < countDrillSteps(runs[0].report)
+		run.Figures = map[string][]stats.Range{}
+		run.noticed = map[string][]stats.Range{}
 	}
-	for _, run := range runs {
-		endedEarly := run.Verdict != lab.Pass && countDrillSteps(run.report) < countDrillSteps(runs[0].report)
-		run.setFigures(metrics, endedEarly)
+	metrics := listMetrics(runs, isBaseline)
+	for _, m := range metrics {
+		setFigures(m, runs)
 	}
 	return metrics
 }
@@ -96,54 +124,22 @@ func countDrillSteps(r *lab.Report) int {
 	return count
 }
 
-func (r *Run) setFigures(metrics []Metric, endedEarly bool) {
-	values := map[string][]stats.Range{}
-	for _, m := range listMeasurements(r.report) {
-		if m.grows && endedEarly { // Otherwise, failing early would look like an improvement.
-			m.value = stats.AtLeast(m.value.Low)
-		}
-		values[m.Name] = append(values[m.Name], m.value)
-	}
-
-	r.Figures = map[string][]stats.Range{}
-	for _, m := range metrics {
-		r.Figures[m.Name] = values[m.Name]
-		if len(values[m.Name]) == 0 {
-			r.Figures[m.Name] = []stats.Range{unknown()}
+// SplitFigures returns the figures with statistics that a summary leads with, and the others. It leads with those that the
+// drill expects, and with damage to data. If the drill expects no other figure, outages and write latency stand in.
+func (d *Drill) SplitFigures() (main, others []Figure) {
+	hasOwn := slices.ContainsFunc(d.Figures, func(f Figure) bool { return f.IsExpected && !f.IsAboutData() })
+	for _, f := range d.Figures {
+		standsIn := f.term.Name == "outage" || f.term.Name == "latency" && f.quantity.Period == ""
+		switch {
+		case !f.HasStatistics():
+		case f.IsExpected || f.IsAboutData() || standsIn && !hasOwn:
+			main = append(main, f)
+		default:
+			others = append(others, f)
 		}
 	}
-}
-
-// eachCompared yields the rows that have a reference.
-func (r *Result) eachCompared(yield func(Metric, *Row) bool) {
-	for _, d := range r.Drills {
-		for _, f := range d.Figures {
-			for _, row := range f.Rows {
-				if row.reference != nil && !yield(f.Metric, row) {
-					return
-				}
-			}
-		}
+	if len(main) == 0 {
+		return others, nil
 	}
-}
-
-// compare makes all comparisons together, because each one adds to the chance of a false alarm.
-func (r *Result) compare() {
-	for range r.eachCompared {
-		r.Comparisons++
-	}
-
-	anyPooled := false
-	for metric, row := range r.eachCompared {
-		d := stats.Compare(row.reference.sample, row.sample, r.Comparisons)
-		if metric.Unit == Count && d.Detectable != nil {
-			d.Detectable = new(max(1, math.Ceil(*d.Detectable)))
-		}
-		anyPooled = anyPooled || d.Pooled
-		row.Difference = &d
-	}
-	if anyPooled {
-		r.note("With so few runs, the rounds of a repeat were compared as if each were a run. " +
-			"A busy minute can then show as a difference, so confirm it with --times.")
-	}
+	return main, others
 }

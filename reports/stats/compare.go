@@ -71,6 +71,23 @@ func Compare(reference, sample Sample, comparisons int) Difference {
 	return d
 }
 
+// HasScatter tells whether any value of two samples is known to be above another one. Otherwise Compare can't find a difference.
+func HasScatter(a, b Sample) bool {
+	values := append(a.pool(), b.pool()...)
+	return Highest(values).Low > Lowest(values).High
+}
+
+// IsAtMost tells whether a sample is shown to be no higher than another, by a one-sided test of the medians of their runs.
+// It needs no correction for several comparisons, if the caller's claim is that all of them hold.
+func IsAtMost(sample, limit Sample) bool {
+	highs := sortBounds(sample.listRunMedians()).highs
+	lows := sortBounds(limit.listRunMedians()).lows
+	for i, v := range lows {
+		lows[i] = math.Nextafter(v, math.Inf(1)) // An equal value keeps within the limit.
+	}
+	return canShow(len(highs), len(lows), falseAlarms) && testOrder(highs, lows)/2 <= falseAlarms
+}
+
 // testOrder returns the two-sided p-value if the first values tend to be below the second ones, and 1 otherwise.
 // With ties, benchmath's exact test is only right in that order.
 func testOrder(lower, higher []float64) float64 {

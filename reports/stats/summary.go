@@ -50,6 +50,24 @@ type Sample [][]Range
 
 func (s Sample) pool() []Range { return slices.Concat(s...) }
 
+// Equal tells whether two samples have the same values in each run.
+func (s Sample) Equal(other Sample) bool { return slices.EqualFunc(s, other, slices.Equal) }
+
+// Scale multiplies all values by a factor that is not negative. A range without an upper bound stays so.
+func (s Sample) Scale(factor float64) Sample {
+	scaled := make(Sample, len(s))
+	for i, values := range s {
+		for _, v := range values {
+			v.Low *= factor
+			if !v.IsOpen() {
+				v.High *= factor
+			}
+			scaled[i] = append(scaled[i], v)
+		}
+	}
+	return scaled
+}
+
 func (s Sample) listRunMedians() []Range {
 	medians := make([]Range, len(s))
 	for i, values := range s {
@@ -64,14 +82,15 @@ type Summary struct {
 	Median Range `json:"median"`
 	// Interval is the median's 95% confidence interval. It is nil if there are too few values.
 	Interval *Range `json:"interval"`
-	Worst    Range  `json:"worst"`
+	// Worst is the highest value, unless the caller knows that higher is better.
+	Worst Range `json:"worst"`
 }
 
 // Summarize describes a sample with at least one run.
 func Summarize(s Sample) Summary {
 	values := s.pool()
 	all := sortBounds(values)
-	summary := Summary{Count: len(values), Median: all.median(), Interval: all.interval(), Worst: Worst(values)}
+	summary := Summary{Count: len(values), Median: all.median(), Interval: all.interval(), Worst: Highest(values)}
 
 	// The values of one run share a lab and a minute, so they may agree more than runs do.
 	if ofRuns := sortBounds(s.listRunMedians()).interval(); ofRuns != nil {
@@ -81,14 +100,24 @@ func Summarize(s Sample) Summary {
 	return summary
 }
 
-// Worst returns the highest of the values.
-func Worst(values []Range) Range {
-	var worst Range
+// Highest returns the range in which the highest of the values lies.
+func Highest(values []Range) Range {
+	var highest Range
 	for _, v := range values {
-		worst.Low = max(worst.Low, v.Low)
-		worst.High = max(worst.High, v.High)
+		highest.Low = max(highest.Low, v.Low)
+		highest.High = max(highest.High, v.High)
 	}
-	return worst
+	return highest
+}
+
+// Lowest returns the range in which the lowest of the values lies.
+func Lowest(values []Range) Range {
+	lowest := Highest(values)
+	for _, v := range values {
+		lowest.Low = min(lowest.Low, v.Low)
+		lowest.High = min(lowest.High, v.High)
+	}
+	return lowest
 }
 
 // bounds has the lower and the upper bounds of some values, each in ascending order.

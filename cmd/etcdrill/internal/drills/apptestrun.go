@@ -147,7 +147,9 @@ func (r *testRun) writeEnd(result *results.Result, anyRan bool) error {
 		}
 	}
 	return r.Print(r.results, func() {
-		_ = reports.PrintConclusion(r.Out, result, reports.Terminal(os.Stdout, os.Getenv))
+		how := reports.Terminal(os.Stdout, os.Getenv)
+		how.Verbose = r.Verbose
+		_ = reports.PrintConclusion(r.Out, result, how)
 		if anyRan {
 			fmt.Fprintln(r.Out, "Report:", page)
 		}

@@ -5,9 +5,11 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"math"
 	"os"
 	"path/filepath"
 	"slices"
+	"strconv"
 	"strings"
 
 	"github.com/spf13/cobra"
@@ -22,8 +24,9 @@ import (
 // reportCommand has the flags of `etcdrill report`.
 type reportCommand struct {
 	commands
-	baseline string
-	out      string
+	baseline      string
+	maxRegression string
+	out           string
 }
 
 func (a commands) report() *cobra.Command {
@@ -36,10 +39,16 @@ func (a commands) report() *cobra.Command {
 Given directories with several runs, it writes their summary, as run does. That
 merges shards. The exit codes are those of run, and 3 if a shard, a run or a
 part of a record is missing.
-A difference from the baseline doesn't change the exit code.`,
+
+A difference from the baseline only changes the exit code with --max-regression:
+to 1 if a figure in a drill's expect is significantly worse by more than that
+share, and to 4 if the runs are too few to tell.`,
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if cmd.Flags().Changed("baseline") && r.baseline == "" {
 				return exit.Usagef("--baseline: expected a directory with saved runs")
+			}
+			if cmd.Flags().Changed("max-regression") && (r.baseline == "" || r.maxRegression == "") {
+				return exit.Usagef("--max-regression takes a share and needs --baseline, as in --baseline last-week --max-regression 20%%")
 			}
 			wantsSummary := r.baseline != "" || r.out != ""
 			if len(args) == 0 && !wantsSummary {
@@ -52,6 +61,8 @@ A difference from the baseline doesn't change the exit code.`,
 		},
 	}
 	cmd.Flags().StringVar(&r.baseline, "baseline", "", "compare with the saved runs in this `dir`")
+	cmd.Flags().StringVar(&r.maxRegression, "max-regression", "",
+		"fail if an expected figure is worse than in the baseline by more than this `share`, such as 20%")
 	cmd.Flags().StringVar(&r.out, "out", "", "write the summary to this `dir` (default: DIRECTORY, or for several, where run writes)")
 	return cmd
 }
@@ -92,10 +103,15 @@ func (r *reportCommand) reportOne(ctx context.Context, dir string) error {
 }
 
 func (r *reportCommand) reportMany(ctx context.Context, dirs []string) error {
+	share, err := parseRegression(r.maxRegression)
+	if err != nil {
+		return err
+	}
 	in, err := r.readInput(ctx, dirs)
 	if err != nil {
 		return err
 	}
+	in.MaxRegression = share
 	var all []*lab.Report
 	for _, run := range in.Runs {
 		all = append(all, run.Report())
@@ -107,10 +123,24 @@ func (r *reportCommand) reportMany(ctx context.Context, dirs []string) error {
 	}
 	result := results.New(in)
 	code := ExitCode(all)
-	if len(result.Missing) > 0 && code != exit.Fail && code != exit.Interrupted {
-		code = exit.Trouble
+	if !allSkipped(all) {
+		// The result's verdict also covers missing runs and --max-regression.
+		code = ExitCode(append(slices.Clone(all), &lab.Report{Verdict: result.Verdict}))
 	}
 	return cmp.Or(r.showResult(cmp.Or(r.out, out), result, all), exitWith(code))
+}
+
+// parseRegression returns nil for an empty text. It demands the percent sign, because 0.2 might mean 20% or 0.2%.
+func parseRegression(text string) (*float64, error) {
+	if text == "" {
+		return nil, nil
+	}
+	number, hasSign := strings.CutSuffix(text, "%")
+	percent, err := strconv.ParseFloat(number, 64)
+	if !hasSign || err != nil || percent < 0 || math.IsNaN(percent) || math.IsInf(percent, 0) {
+		return nil, exit.Usagef("--max-regression %q: expected a share such as 20%%", text)
+	}
+	return new(percent / 100), nil
 }
 
 // readInput reads the runs in dirs, or without any, those of the last command.
@@ -127,19 +157,21 @@ func (r *reportCommand) readInput(ctx context.Context, dirs []string) (results.I
 	if wantsLast {
 		in.Runs = keepLastBatch(in.Runs)
 	}
+	in.Notes = results.MeasureOldRuns(ctx, in.Runs, r.Parts.Judge)
 	if r.baseline == "" {
-		return in, nil
+		return in, ctx.Err()
 	}
 
 	baseline, err := r.readRuns(ctx, []string{r.baseline})
 	if err != nil {
 		return in, err
 	}
-	in.Notes = baseline.Unread
+	in.Notes = append(in.Notes, baseline.Unread...)
 	if err := in.SetBaseline(baseline.Runs); err != nil {
 		return in, exit.Usagef("--baseline %s: %s", r.baseline, err)
 	}
-	return in, nil
+	in.Notes = append(in.Notes, results.MeasureOldRuns(ctx, in.Baseline, r.Parts.Judge)...)
+	return in, ctx.Err()
 }
 
 // readRuns fails unless it finds a run.

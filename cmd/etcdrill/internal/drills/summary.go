@@ -46,13 +46,19 @@ func (a commands) publish(dir string, result *results.Result) error {
 func (a commands) showResult(dir string, result *results.Result, all []*lab.Report) error {
 	unsaved := a.publish(dir, result)
 	if a.JSON() {
+		if result.Regression != nil { // The reports don't explain this exit code.
+			_ = reports.PrintResult(a.Err, result, reports.Terminal(os.Stderr, os.Getenv))
+			return cmp.Or(reports.JSON(a.Out, all), unsaved)
+		}
 		for _, sentence := range slices.Concat(result.Notes, result.Missing) {
 			fmt.Fprintln(a.Err, reports.PlainLine(sentence))
 		}
 		return cmp.Or(reports.JSON(a.Out, all), unsaved)
 	}
 
-	err := reports.PrintResult(a.Out, result, reports.Terminal(os.Stdout, os.Getenv))
+	how := reports.Terminal(os.Stdout, os.Getenv)
+	how.Verbose = a.Verbose
+	err := reports.PrintResult(a.Out, result, how)
 	if unsaved == nil {
 		fmt.Fprintf(a.Out, "Report: %s\n", filepath.Join(dir, reports.FileSummary))
 	}
