@@ -14,9 +14,6 @@ func ParseQuantity(text, unit string) (float64, error) {
 		d, err := ParseDuration(text)
 		return d.Seconds(), err
 	case "B":
-		if strings.HasSuffix(text, "i") { // Kubernetes writes 2Gi.
-			text += "B"
-		}
 		size, err := parseBytes(text)
 		return float64(size), err
 	case "%":

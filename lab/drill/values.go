@@ -88,7 +88,9 @@ func parseBytes(text string) (lab.Bytes, error) {
 	units := []struct {
 		name string
 		n    float64
-	}{{"GiB", 1 << 30}, {"MiB", 1 << 20}, {"KiB", 1 << 10}, {"GB", 1e9}, {"MB", 1e6}, {"kB", 1e3}, {"B", 1}, {"", 1}}
+	}{{"GiB", 1 << 30}, {"MiB", 1 << 20}, {"KiB", 1 << 10}, {"GB", 1e9}, {"MB", 1e6}, {"kB", 1e3}, {"B", 1},
+		{"Gi", 1 << 30}, {"Mi", 1 << 20}, {"Ki", 1 << 10}, // These are how Kubernetes writes them.
+		{"", 1}}
 	for _, u := range units {
 		at := len(text) - len(u.name)
 		if at < 0 || !strings.EqualFold(text[at:], u.name) {
