@@ -295,6 +295,9 @@ func (s *Session) checkForbidden(args any, fault string) error {
 			if s.Cluster.Forbids(name, fault) {
 				return fmt.Errorf("the inventory forbids %s on the host of %s; nothing was changed", fault, name)
 			}
+			if isMemoryLimit(args) && s.Cluster.Forbids(name, "crash") {
+				return fmt.Errorf("the inventory forbids crash on the host of %s, and a memory limit may kill its member; nothing was changed", name)
+			}
 		}
 	}
 	return nil

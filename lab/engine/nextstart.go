@@ -37,7 +37,7 @@ func (s *Session) checkNextStarts(ctx context.Context, args any) error {
 	case *fault.PowerOff:
 		return nextstart.CheckPowerCut(ctx, e, members)
 	case lab.Fault:
-		if throttle, ok := step.(*fault.Throttle); ok && throttle.Memory > 0 { // The limit may kill them.
+		if isMemoryLimit(step) {
 			return nextstart.Check(ctx, e, members)
 		}
 		if e.Spec.Kube.HasPods() { // a kubelet restarts a member that doesn't answer
@@ -45,4 +45,10 @@ func (s *Session) checkNextStarts(ctx context.Context, args any) error {
 		}
 	}
 	return nil
+}
+
+// isMemoryLimit tells whether a fault may kill its members although it is no crash.
+func isMemoryLimit(args any) bool {
+	throttle, ok := args.(*fault.Throttle)
+	return ok && throttle.Memory > 0
 }
