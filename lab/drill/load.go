@@ -82,7 +82,7 @@ func isLatency(e lab.Expect) bool { return e.Term == "latency" || e.Term == "rea
 
 // dependsOnTimeout tells whether a term would measure the clients' default timeout instead of etcd.
 func dependsOnTimeout(e lab.Expect) bool {
-	return isLatency(e) || slices.Contains([]string{"failed", "unanswered", "throughput"}, e.Term)
+	return isLatency(e) || slices.Contains([]string{"failed", "unanswered", "read-unanswered", "throughput"}, e.Term)
 }
 
 func findRequestLimit(spec lab.Spec) lab.Bytes {

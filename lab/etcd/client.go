@@ -50,24 +50,41 @@ func backOffUpTo(c *lab.Cluster, longest time.Duration) grpc.DialOption {
 // Like every etcd client it repeats reads until a member answers, and writes until
 // they are sent (FE42). So every request needs a ctx with a deadline.
 func Client(c *lab.Cluster, through ...*lab.Node) (*clientv3.Client, error) {
+	return clientWithKeepalive(c, lab.MinKeepalive, through)
+}
+
+// clientWithKeepalive is Client with another interval between pings, or with none for 0.
+func clientWithKeepalive(c *lab.Cluster, keepalive time.Duration, through []*lab.Node) (*clientv3.Client, error) {
 	if len(through) == 0 {
 		through = c.Nodes
 	}
+	if len(through) == 0 {
+		return nil, fmt.Errorf("client: there are no members to talk to")
+	}
+	cfg := StockConfig(c, keepalive, through)
+	cfg.DialOptions = append(cfg.DialOptions, backOffUpTo(c, BackoffMax))
+	return secure(c, cfg)
+}
+
+// StockConfig configures a client as an application would: the balancer, the retries and the back-off between
+// dials are those of clientv3. A keepalive of 0 sends no pings. The caller adds the certificates.
+func StockConfig(c *lab.Cluster, keepalive time.Duration, through []*lab.Node) clientv3.Config {
 	var endpoints []string
 	for _, m := range through {
 		endpoints = append(endpoints, m.Etcd.ClientURL)
 	}
-	if len(endpoints) == 0 {
-		return nil, fmt.Errorf("client: there are no members to talk to")
-	}
-	cfg := clientv3.Config{
+	return clientv3.Config{
 		Endpoints:            endpoints,
-		DialOptions:          append(dialOptions(c), ViaHosts(through...)),
-		DialKeepAliveTime:    6 * time.Second, // etcd answers pings more often than every 5 s with a goodbye
-		DialKeepAliveTimeout: 2 * time.Second,
+		DialOptions:          append(LoginOptions(c), ViaHosts(through...)),
+		DialKeepAliveTime:    keepalive,
+		DialKeepAliveTimeout: lab.KeepaliveTimeout,
 		Logger:               zap.NewNop(),
 	}
-	return secure(c, cfg)
+}
+
+// StockClient makes a client of StockConfig that sends no pings. The caller closes it.
+func StockClient(c *lab.Cluster, through []*lab.Node) (*clientv3.Client, error) {
+	return secure(c, StockConfig(c, 0, through))
 }
 
 // Local makes a client that connects to one member from the member's host, so that

@@ -48,7 +48,9 @@ func (l *load) client(id int, start time.Time) {
 		s := endpoints[at%len(endpoints)]
 		op := l.choose(r, &values)
 		op.Client, op.Member = id, s.name
-		s.shared[id%len(s.shared)].perform(l.history, &op, int(l.spec.Size), &wait)
+		through, before := &s.shared[id%len(s.shared)], l.revision.Load()
+		through.perform(l.history, &op, int(l.spec.Size), &wait)
+		l.settleNoSpace(l.ctx, &op, through, before)
 		l.learn(&op)
 		l.record(&op)
 		if answered++; op.Outcome != lab.OK || answered == stay {
@@ -62,6 +64,9 @@ func (l *load) client(id int, start time.Time) {
 
 // mine lists what clients and probes talk to.
 func (l *load) mine() []*endpoint {
+	if l.balanced != nil {
+		return []*endpoint{l.balanced}
+	}
 	if l.through == nil || l.servers != nil {
 		return l.addressed()
 	}

@@ -2,34 +2,46 @@ package load
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"math"
 	"sync/atomic"
 	"time"
 
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
-	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
 	clientv3 "go.etcd.io/etcd/client/v3"
-	"go.etcd.io/raft/v3"
 	"go.uber.org/zap"
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/backoff"
 	"google.golang.org/grpc/connectivity"
-	"google.golang.org/grpc/peer"
 
 	"github.com/etcdrill/etcdrill/lab"
 	"github.com/etcdrill/etcdrill/lab/etcd"
 )
 
 // endpoint is a place for a member, as the load sees it: connections that end at
-// this member and nowhere else. Those of an API server are all the same.
+// this member and nowhere else. Those of an API server are all the same. For the
+// endpoint of a balanced load, see newBalancedEndpoint.
 type endpoint struct {
 	name   string
 	proc   lab.Service
 	probes line   // apart, so that probes do not queue behind the load
 	closer line   // for everything that is not load: watching, looking, reading back
 	shared []line // for the clients
+
+	readProbes line // only of a balanced load
+}
+
+// probeLine returns the line for the probes that send this kind of operation.
+func (s *endpoint) probeLine(kind string) *line {
+	if kind == lab.OpGet && s.readProbes.isBalanced {
+		return &s.readProbes
+	}
+	return &s.probes
+}
+
+// lines lists all lines, also those that are not open.
+func (s *endpoint) lines() []line {
+	return append([]line{s.probes, s.readProbes, s.closer}, s.shared...)
 }
 
 // connections is how many connections to one member the clients share: enough
@@ -54,14 +66,15 @@ func newEndpoint(c *lab.Cluster, m *lab.Node, spec lab.LoadSpec, lease int64) (*
 }
 
 func (s *endpoint) close() {
-	for _, l := range append([]line{s.probes, s.closer}, s.shared...) {
+	for _, l := range s.lines() {
 		if l.client != nil {
 			l.client.Close()
 		}
 	}
 }
 
-// line is one connection to one member, or those to an API server.
+// line is one connection to one member, or those to an API server. A balanced line is
+// a stock client with a connection to each member, and the rest of this comment is not about it.
 //
 // Requests go over etcd's client library, but below its KV interface, for two
 // reasons. First, nothing may be sent twice: the library would send a write
@@ -82,6 +95,8 @@ type line struct {
 	kv     pb.KVClient
 	server *lab.Process // API server that gets the operations; nil: the member
 	lease  int64        // of all keys written; 0: none
+
+	isBalanced bool
 }
 
 func (l *line) open(c *lab.Cluster, m *lab.Node, pause time.Duration) error {
@@ -98,6 +113,7 @@ func (l *line) open(c *lab.Cluster, m *lab.Node, pause time.Duration) error {
 		DialKeepAliveTimeout: 2 * time.Second,
 		DialOptions: append(etcd.LoginOptions(c),
 			etcd.ViaHosts(m),
+			grpc.WithChainUnaryInterceptor(trackDelivery),
 			grpc.WithDisableRetry(),
 			grpc.WithDefaultCallOptions(grpc.MaxCallRecvMsgSize(math.MaxInt32)),
 			// gRPC's own pause between two dials begins at one second and
@@ -123,46 +139,6 @@ func (l *line) open(c *lab.Cluster, m *lab.Node, pause time.Duration) error {
 // isTurnedAway tells that the member takes no new requests. That is the first thing that it does when it is told to stop.
 func (l *line) isTurnedAway() bool {
 	return l.client != nil && l.client.ActiveConnection().GetState() != connectivity.Ready
-}
-
-// outcome decides what a client knows after an answer.
-func outcome(err error, p *peer.Peer) lab.Outcome {
-	switch {
-	case err == nil:
-		return lab.OK
-	case p.Addr == nil: // see line
-		return lab.Refused
-	case rpctypes.ErrorDesc(err) == raft.ErrProposalDropped.Error():
-		return lab.Refused // it is in the log of no member
-	}
-	err = rpctypes.Error(err)
-	for _, no := range refusals {
-		if errors.Is(err, no) {
-			return lab.Refused
-		}
-	}
-	return lab.Unknown
-}
-
-// refusals are the answers after which nothing was changed and nothing will be, in
-// etcd 3.4 to 3.7. What is not certain is not among them. "Timed out", "leader changed",
-// "server stopped" and "canceled": the proposal may be in the log of a member.
-// "Database space exceeded": the write may have been applied (FE55).
-var refusals = []error{
-	// The request was not proposed.
-	rpctypes.ErrRequestTooLarge,
-	rpctypes.ErrTooManyRequests,
-	rpctypes.ErrNoLeader,
-	rpctypes.ErrNotCapable,
-	rpctypes.ErrInvalidAuthToken,
-	rpctypes.Error(rpctypes.ErrGRPCNotSupportedForLearner),
-	// All members declined to apply it, before they changed anything: alarms, leases and
-	// users are part of the replicated data.
-	rpctypes.ErrCorrupt,
-	rpctypes.ErrLeaseNotFound,
-	rpctypes.ErrPermissionDenied,
-	rpctypes.ErrUserEmpty,
-	rpctypes.ErrAuthOldRevision,
 }
 
 // patience gives calls up that take too long. One serves many calls, one after
@@ -230,8 +206,8 @@ func (l *line) perform(h *lab.History, op *lab.Op, size int, wait *patience) {
 
 // send does one operation with a key of etcd.
 func (l *line) send(ctx context.Context, op *lab.Op, size int) (lab.Outcome, error) {
-	var p peer.Peer
-	opts := []grpc.CallOption{grpc.Peer(&p), grpc.WaitForReady(false)}
+	d := &delivery{isWrite: op.Kind != lab.OpGet}
+	opts := []grpc.CallOption{d, grpc.Peer(&d.peer), grpc.WaitForReady(l.isBalanced)}
 	key := []byte(op.Key)
 	var err error
 	switch op.Kind {
@@ -260,12 +236,16 @@ func (l *line) send(ctx context.Context, op *lab.Op, size int) (lab.Outcome, err
 			op.Value, op.Mod = parseValue(resp, size)
 		}
 	}
-	return outcome(err, &p), err
+	if l.isBalanced {
+		op.Member = d.member
+	}
+	return d.outcome(err), err
 }
 
 // read sends every third request as a transaction, which takes another way through etcd.
+// A balanced line doesn't, because the client library only retries plain reads.
 func (l *line) read(ctx context.Context, r *pb.RangeRequest, opts []grpc.CallOption) (*pb.RangeResponse, error) {
-	if l.reads.Add(1)%3 != 0 {
+	if l.isBalanced || l.reads.Add(1)%3 != 0 {
 		return l.kv.Range(ctx, r, opts...)
 	}
 	txn, err := l.kv.Txn(ctx, &pb.TxnRequest{Success: []*pb.RequestOp{{Request: &pb.RequestOp_RequestRange{RequestRange: r}}}}, opts...)

@@ -44,6 +44,10 @@ func TestNeverSentTwice(t *testing.T) {
 		"something else":   {errors.New("disk on fire"), lab.Unknown},
 		"dropped":          {errors.New("raft proposal dropped"), lab.Refused},
 		"too large":        {rpctypes.ErrGRPCRequestTooLarge, lab.Refused},
+		"too many ops":     {rpctypes.ErrGRPCTooManyOps, lab.Refused},
+		"too many, plain":  {rpctypes.ErrTooManyRequests, lab.Refused},
+		"old login in 3.4": {errors.New("auth: revision in header is old"), lab.Refused},
+		"no user in 3.4":   {errors.New("auth: user name is empty"), lab.Refused},
 		"too many":         {rpctypes.ErrGRPCRequestTooManyRequests, lab.Refused},
 		"not permitted":    {rpctypes.ErrGRPCPermissionDenied, lab.Refused},
 		"old login":        {rpctypes.ErrGRPCAuthOldRevision, lab.Refused},
@@ -79,7 +83,15 @@ func TestConnectionBreaks(t *testing.T) {
 	}
 }
 
-// No connection at all is.
+func TestRequestThatTheServerDoesNotReadIsRefused(t *testing.T) {
+	m := &member{}
+	url, _ := serve(t, m)
+	if op := sendSized(t, url, lab.OpPut, 5<<20); op.Outcome != lab.Refused || m.n.Load() != 0 {
+		t.Errorf("%s after %d requests, want refused (%s)", op.Outcome, m.n.Load(), op.Error)
+	}
+}
+
+// No connection at all is a refusal.
 func TestNobodyListens(t *testing.T) {
 	url, stop := serve(t, &member{})
 	stop()
@@ -110,6 +122,11 @@ func serve(t *testing.T, m *member) (url string, stop func()) {
 
 func send(t *testing.T, url, kind string) lab.Op {
 	t.Helper()
+	return sendSized(t, url, kind, 32)
+}
+
+func sendSized(t *testing.T, url, kind string, size int) lab.Op {
+	t.Helper()
 	h, err := lab.NewHistory(filepath.Join(t.TempDir(), "h"), time.Now())
 	if err != nil {
 		t.Fatal(err)
@@ -120,8 +137,12 @@ func send(t *testing.T, url, kind string) lab.Op {
 		t.Fatal(err)
 	}
 	defer l.client.Close()
-	op := lab.Op{Kind: kind, Key: "k", Value: "v"}
-	l.performOnce(context.Background(), h, &op, 32, time.Second)
+	op := lab.Op{Kind: kind, Key: "k", Value: clientTag}
+	timeout := time.Second
+	if size > largeValue {
+		timeout = time.Minute
+	}
+	l.performOnce(context.Background(), h, &op, size, timeout)
 	return op
 }
 

@@ -17,6 +17,9 @@
 // connection, with no retry of the client library, of gRPC or of ours, so that
 // every operation in the history happened at most once; see line for how that
 // is made sure and how "refused" is told from "unknown".
+//
+// With `through: balanced`, clients and probes use a stock clientv3 instead, which
+// chooses the member and retries. A write still happens at most once: see trackDelivery.
 package load
 
 import (
@@ -54,11 +57,15 @@ func Start(ctx context.Context, c *lab.Cluster, spec lab.LoadSpec, h *lab.Histor
 		seen:   make([]atomic.Pointer[string], spec.Keys),
 		limit:  lab.MaxOperations,
 	}
-	through, err := resolveThrough(c, spec.Through)
-	if err != nil {
-		return nil, err
+	// A spec that no drill file has made doesn't say whether a member or a site has this name.
+	_, isSite := c.Spec.Sites[lab.ThroughBalanced]
+	isBalanced := spec.IsBalanced() && !isSite && !slices.Contains(c.Names(), lab.ThroughBalanced)
+	var err error
+	if !isBalanced {
+		if l.through, err = resolveThrough(c, spec.Through); err != nil {
+			return nil, err
+		}
 	}
-	l.through = through
 	var lease int64
 	if c.Spec.Target().KeyPrefix != "" {
 		ctx, cancel := context.WithTimeout(ctx, 30*time.Second)
@@ -89,6 +96,12 @@ func Start(ctx context.Context, c *lab.Cluster, spec lab.LoadSpec, h *lab.Histor
 	// Spare hosts take part as soon as a voting member serves there; see scout.
 	members := l.endpoints[:min(max(c.Spec.Members, 1), len(l.endpoints))]
 	l.serving.Store(&members)
+	if isBalanced && !spec.API {
+		if l.balanced, err = newBalancedEndpoint(c, c.Nodes[:len(members)], spec, lease); err != nil {
+			l.close()
+			return nil, fmt.Errorf("load: %w", err)
+		}
+	}
 	if err := l.begin(ctx); err != nil {
 		l.close()
 		return nil, err
@@ -140,6 +153,7 @@ type load struct {
 	err    error // of Stop
 
 	endpoints []*endpoint
+	balanced  *endpoint // of clients and probes, with `through: balanced`
 	serving   atomic.Pointer[[]*endpoint]
 	seen      []atomic.Pointer[string] // per key, a value that stood there lately
 
@@ -149,6 +163,7 @@ type load struct {
 	writes   atomic.Int64 // acknowledged writes of all
 	probed   atomic.Int64 // the last probe write that was acknowledged
 	latency  atomic.Int64 // of the last probe that was answered, in nanoseconds
+	revision atomic.Int64 // of a recent answer
 	rate     atomic.Int64 // operations of the last second
 	watchers struct {
 		sync.Mutex
@@ -177,6 +192,7 @@ func (l *load) begin(ctx context.Context) error {
 			cancel()
 			if err == nil {
 				l.from = resp.Header.Revision
+				l.revision.Store(l.from)
 				return nil
 			}
 			errs = append(errs, fmt.Errorf("%s: %w", s.name, err))
@@ -259,6 +275,9 @@ func (l *load) scout() {
 		if len(next) > 0 {
 			l.serving.Store(&next)
 		}
+		if l.balanced != nil {
+			l.balanceOver(l.members())
+		}
 	}
 }
 
@@ -317,6 +336,7 @@ func (l *load) stopping() bool {
 // record writes an operation down and counts it.
 func (l *load) record(op *lab.Op) {
 	if op.Outcome == lab.OK {
+		l.revision.Store(op.Revision)
 		if op.Client > 0 {
 			l.done.Add(1)
 		}
@@ -343,6 +363,9 @@ func (l *load) close() {
 	l.cancel()
 	for _, s := range l.endpoints {
 		s.close()
+	}
+	if l.balanced != nil {
+		l.balanced.close()
 	}
 }
 

@@ -1,13 +1,17 @@
 package load_test
 
 import (
+	"bytes"
 	"context"
 	"errors"
 	"slices"
+	"strings"
 	"testing"
 	"time"
 
+	"go.etcd.io/etcd/api/v3/mvccpb"
 	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
+	clientv3 "go.etcd.io/etcd/client/v3"
 
 	"github.com/etcdrill/etcdrill/drivers/local/labtest"
 	"github.com/etcdrill/etcdrill/fixtures/testenv"
@@ -352,9 +356,9 @@ func TestWatchAcrossCompaction(t *testing.T) {
 	}
 }
 
-// When the quota is used up, no write is acknowledged, but some may have been applied. Reads
-// go on.
-func TestNoSpaceIsUnknown(t *testing.T) {
+// When the quota is used up, no write is acknowledged. The first ones may have been applied, and
+// only the others are refused. Reads go on.
+func TestFullDatabaseRefusesWhatItHasNotApplied(t *testing.T) {
 	c := up(t, 1, map[string]string{"quota-backend-bytes": "2097152"})
 	s := spec()
 	s.Size, s.Deletes = 16<<10, 0 // etcd still takes deletions then
@@ -367,6 +371,13 @@ func TestNoSpaceIsUnknown(t *testing.T) {
 		_, err := client.Put(ctx, "x", "y")
 		return errors.Is(err, rpctypes.ErrNoSpace)
 	})
+	until(t, "a refused put", func() bool {
+		return slices.ContainsFunc(r.soFar(), func(op lab.Op) bool {
+			return op.Outcome == lab.Refused && strings.Contains(op.Error, "database space exceeded")
+		})
+	})
+	stored, err := client.Get(t.Context(), "load/", clientv3.WithPrefix())
+	testenv.Must(t, err)
 	ctx, cancel := context.WithTimeout(context.Background(), 5*time.Second)
 	defer cancel()
 	if err := l.Stop(ctx); err == nil {
@@ -378,10 +389,14 @@ func TestNoSpaceIsUnknown(t *testing.T) {
 		if n[op.Kind] != nil {
 			n[op.Kind][op.Outcome]++
 		}
+		isOfOp := func(kv *mvccpb.KeyValue) bool { return bytes.HasPrefix(kv.Value, []byte(op.Value+"~")) }
+		if op.Outcome == lab.Refused && slices.ContainsFunc(stored.Kvs, isOfOp) {
+			t.Errorf("refused, but in the store: %+v", op)
+		}
 	}
 	// The last marker may not have been sent before the time was over.
-	if markers := n[lab.OpMarker]; markers[lab.Unknown] == 0 || markers[lab.OK] > 0 || markers[lab.Refused] > 1 || n[lab.OpPut][lab.Refused] > 0 {
-		t.Errorf("markers %v, puts %v: want them unknown", n[lab.OpMarker], n[lab.OpPut])
+	if markers := n[lab.OpMarker]; markers[lab.Unknown] == 0 || markers[lab.OK] > 0 || markers[lab.Refused] > 1 {
+		t.Errorf("markers %v, want them unknown", n[lab.OpMarker])
 	}
 	if n[lab.OpGet][lab.OK] == 0 || n[lab.OpGet][lab.Refused] > 0 {
 		t.Errorf("reads %v, want none refused", n[lab.OpGet])

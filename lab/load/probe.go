@@ -61,7 +61,7 @@ func (l *load) probe(start time.Time, addressed func() []*endpoint, send sendPro
 				return
 			}
 			l.latency.Store(op.Return - op.Call)
-			if s.probes.server == nil { // API servers keep no order.
+			if s.probes.server == nil && !s.probes.isBalanced { // Only the answers of one member keep their order.
 				queue.overtake(n)
 			}
 		})
@@ -74,7 +74,9 @@ func (l *load) probe(start time.Time, addressed func() []*endpoint, send sendPro
 }
 
 func (l *load) performProbe(ctx context.Context, op *lab.Op, s *endpoint) {
-	s.probes.performOnce(ctx, l.history, op, int(l.spec.Size), min(l.measuringTimeout(), inFlight*l.spec.Probe))
+	through, before := s.probeLine(op.Kind), l.revision.Load()
+	through.performOnce(ctx, l.history, op, int(l.spec.Size), min(l.measuringTimeout(), inFlight*l.spec.Probe))
+	l.settleNoSpace(ctx, op, through, before)
 }
 
 // probeWrite puts to a key of its own. Keys are never used again, so that each
