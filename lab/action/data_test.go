@@ -263,6 +263,7 @@ func TestBadArguments(t *testing.T) {
 		{&action.SnapshotVerify{}, []string{"member=m1", "store=/s"}, "expected one of them"},
 		{&action.Etcdutl{}, []string{"member=m1"}, "args: expected at least one"},
 		{&action.Watch{}, []string{"name=a", "key=k", "from-revision=-1"}, "from-revision"},
+		{&action.Watch{}, []string{"name=a", "key=k", "keepalive=5s"}, "at most every 10s"},
 		{&action.Watch{}, []string{"name=a", "key=k", "copies=0"}, "copies"},
 		{&action.Txn{}, []string{"key=a", "then=b", "read-revision=3"}, "with read only"},
 		{&action.Txn{}, []string{"key=a", "then=b", "also=a=c"}, "keys other than"},

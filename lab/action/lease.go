@@ -21,6 +21,7 @@ type Lease struct {
 	TTL   time.Duration `need:"yes" min:"1s" doc:"time to live, in whole seconds"`
 	Key   string        `doc:"also write this key and attach it to the lease"`
 	Value string        `doc:"value of the keys"`
+	Renew bool          `doc:"keep renewing it until the drill ends, with the KeepAlive of a stock clientv3 that knows all voting members. That gives up for good if no renewal is answered for a whole TTL"`
 }
 
 func (l *Lease) Valid() error {
@@ -39,6 +40,9 @@ func (l *Lease) NamedKeys() []etcd.NamedKey {
 }
 
 func (l *Lease) Do(ctx context.Context, e *lab.Env) error {
+	if l.Renew && e.Held == nil {
+		return lab.KeyErrorf("{renew}: only a drill can keep renewing a lease between two steps")
+	}
 	m, err := findAny(ctx, e)
 	if err != nil {
 		return err
@@ -57,6 +61,11 @@ func (l *Lease) Do(ctx context.Context, e *lab.Env) error {
 	if err := etcd.RememberLease(e.Cluster, l.Name, r.ID); err != nil {
 		return err
 	}
+	if l.Renew {
+		if err := keepRenewing(ctx, e, l.Name, clientv3.LeaseID(r.ID)); err != nil {
+			return fmt.Errorf("lease %s: %w", l.Name, err)
+		}
+	}
 	keys := []string{etcd.LeaseKey(e.Cluster, l.Name)}
 	if l.Key != "" {
 		keys = append(keys, e.Key(l.Key))
@@ -71,7 +80,7 @@ func (l *Lease) Do(ctx context.Context, e *lab.Env) error {
 		}
 	}
 	id, err := leaseOf(ctx, e, m, l.Name)
-	if errors.Is(err, fs.ErrNotExist) && time.Since(granted) >= l.TTL {
+	if errors.Is(err, fs.ErrNotExist) && !l.Renew && time.Since(granted) >= l.TTL {
 		e.Note(m.Name, "lease %s expired before etcdrill could check it", l.Name)
 		return nil
 	}

@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"strings"
+	"time"
 
 	"github.com/etcdrill/etcdrill/lab"
 	"github.com/etcdrill/etcdrill/lab/etcd"
@@ -19,7 +20,11 @@ type Watch struct {
 	FromRevision  int64        `yaml:"from-revision" min:"1" doc:"first revision to see (default: the next one)"`
 	Copies        int          `default:"1" min:"1" max:"10000" doc:"number of identical watches on one stream"`
 	Progress      bool         `doc:"request a progress notification from etcd immediately"`
+
+	Keepalive time.Duration `default:"10s" doc:"ping the member after this much silence, and move to another one if it doesn't answer within 2s; at least 10s. 0s sends no pings, like a stock client, which stays on a hung member"`
 }
+
+func (a *Watch) Valid() error { return lab.CheckKeepalive(a.Keepalive) }
 
 func (*Watch) Doc() string { return "Open a watch, for later `check: watch` steps" }
 
@@ -43,6 +48,7 @@ func (a *Watch) Do(ctx context.Context, e *lab.Env) error {
 		return err
 	}
 	spec := etcd.WatchSpec{Key: a.Key, Prefix: a.Prefix, RequireLeader: a.RequireLeader, From: a.FromRevision, Progress: a.Progress}
+	spec.Keepalive = &a.Keepalive
 	watches, err := etcd.OpenWatches(ctx, e.Cluster, spec, a.Copies, via...)
 	if err != nil {
 		return fmt.Errorf("watch %s: %w", a.Name, err)

@@ -20,6 +20,9 @@ type WatchSpec struct {
 	RequireLeader bool  // let etcd end it on a member without a leader
 	From          int64 // first revision, 0 = the next one
 	Progress      bool  // ask etcd at once how far the watch is
+
+	// Keepalive is the interval between pings, and 0 sends none. Without it, the watch pings as Client does.
+	Keepalive *time.Duration
 }
 
 // Seen is one event a Watch got, or one that it should have got.
@@ -73,7 +76,11 @@ type Watches []*Watch
 
 // OpenWatches opens n equal watches on one stream; see OpenWatch.
 func OpenWatches(ctx context.Context, c *lab.Cluster, spec WatchSpec, n int, through ...*lab.Node) (Watches, error) {
-	cli, err := Client(c, through...)
+	keepalive := lab.MinKeepalive
+	if spec.Keepalive != nil {
+		keepalive = *spec.Keepalive
+	}
+	cli, err := clientWithKeepalive(c, keepalive, through)
 	if err != nil {
 		return nil, err
 	}
