@@ -50,6 +50,7 @@ func (a *ForceNewCluster) Do(ctx context.Context, e *lab.Env) error {
 	if _, err := e.Run(ctx, m.Host, lab.Cmd{Argv: []string{"cp", "-a", "--", m.Etcd.DataDir, old(m)}}); err != nil {
 		return err
 	}
+	e.BeginReplacement(e.Owner)
 	if err := a.cycle(ctx, e, m, func(s *settings.Settings) { s.Set(forceFlag, true) }); err != nil {
 		return err
 	}
@@ -84,6 +85,7 @@ func (a *ForceNewCluster) Do(ctx context.Context, e *lab.Env) error {
 	if me, ok := l.Of(m); len(l.Members) != 1 || !ok || me.Learner {
 		return &lab.Failure{What: "members after force-new-cluster", Want: m.Name + " alone, voting", Got: l.String()}
 	}
+	e.EndReplacement(e.Owner)
 	return nil
 }
 

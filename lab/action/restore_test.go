@@ -24,11 +24,18 @@ func TestRestoreActions(t *testing.T) {
 	if err := b.do(t, &action.RestoreAlone{}, "member=m1", "from=m1", "file=not.db"); err == nil {
 		t.Error("a file that is not there was restored")
 	}
+	if b.IsReplacing() {
+		t.Error("the judge would excuse a loss, although one restore has ended and the other has changed nothing")
+	}
 	b.must(t, &action.Copy{}, "member=m1", "from=data", "to=nightly")
 	b.must(t, &action.Copy{}, "member=m1", "from=nightly", "to=data", "replace=true")
 	b.fails(t, "already exists", &action.Copy{}, "member=m1", "from=data", "to=nightly")
 	b.must(t, &action.Start{}, "member=m1", "ready=true")
 	b.refused(t, "is running, so its data", &action.Copy{}, "member=m1", "from=nightly", "to=data", "replace=true")
+	b.must(t, &action.Stop{}, "member=m1")
+	if err := b.do(t, &action.RestoreAlone{}, "member=m1", "from=m1", "file=nightly/member/snap/db"); err == nil || !b.IsReplacing() {
+		t.Errorf("a file without a checksum: %v, want an error that leaves the replacement unfinished", err)
+	}
 	for _, args := range [][]string{{"from=../x", "to=y"}, {"from=x", "to=/y"}, {"from=x", "to=x"}} {
 		if labtest.Fill(&action.Copy{}, args...) == nil {
 			t.Errorf("%v is taken", args)

@@ -41,6 +41,7 @@ func (a *RestoreAlone) Do(ctx context.Context, e *lab.Env) error {
 		if err := etcd.MoveDataAside(ctx, e, m, old(m)); err != nil {
 			return err
 		}
+		e.BeginReplacement(e.Owner)
 		s, err := settings.Read(ctx, m)
 		if err != nil {
 			return err
@@ -69,8 +70,11 @@ func (a *RestoreAlone) Do(ctx context.Context, e *lab.Env) error {
 		}
 		return err
 	})
-	if err != nil || !a.Start {
-		return err
+	if err == nil && a.Start {
+		err = lab.Each(targets, func(_ int, m *lab.Node) error { return etcd.Start(ctx, e, m) })
 	}
-	return lab.Each(targets, func(_ int, m *lab.Node) error { return etcd.Start(ctx, e, m) })
+	if err == nil {
+		e.EndReplacement(e.Owner)
+	}
+	return err
 }

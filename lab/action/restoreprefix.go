@@ -15,5 +15,8 @@ func (*RestorePrefix) Doc() string { return "Restore the keys under a prefix, wi
 
 func (a *RestorePrefix) Do(ctx context.Context, e *lab.Env) error {
 	_, err := a.RestorePrefix.Do(ctx, e, false)
+	if err == nil {
+		e.EndReplacement(e.Owner) // It begins with the first key that is written.
+	}
 	return err
 }

@@ -19,7 +19,10 @@ func (a *Undelete) Do(ctx context.Context, e *lab.Env) error {
 	if err != nil {
 		return err
 	}
-	err = errors.Join(gate.PassUnasked(ctx, e, plan), plan.Close())
+	e.BeginReplacement(e.Owner)
+	if err = errors.Join(gate.PassUnasked(ctx, e, plan), plan.Close()); err == nil {
+		e.EndReplacement(e.Owner)
+	}
 	for _, k := range plan.LeftOut[:min(len(plan.LeftOut), 10)] {
 		e.Note("", "left out %s: %s", k.Key, k.Why)
 	}

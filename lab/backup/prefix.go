@@ -115,6 +115,7 @@ func (s savedKeys) write(ctx context.Context, e *lab.Env, changes []Change) erro
 		return err
 	}
 	defer cli.Close()
+	e.BeginReplacement(e.Owner)
 	ctx, stop := e.ShowProgress(ctx, "", "restore the keys")
 	defer stop()
 	return etcd.EachBatch(ctx, changes, etcd.TxnOps, func(ctx context.Context, batch []Change) error {

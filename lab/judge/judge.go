@@ -53,6 +53,7 @@ func newEvaluation(ctx context.Context, run *Run) *evaluation {
 		c.restores = findRestores(events, h)
 	}
 	c.measureAll(ctx)
+	c.withholdDataFindings(events)
 	c.alerts = readAlerts(events)
 	c.warnings = readWarnings(events)
 	c.cacheKept = slices.ContainsFunc(events, func(e lab.Event) bool { return e.Kind == lab.EventCacheKept })
@@ -97,6 +98,7 @@ type evaluation struct {
 	undone       int       // acknowledged writes that a return of the store explains
 	restores     []restore // that somebody else made
 	setback      setback
+	unjudged     string // why nothing is known about the data; see withholdDataFindings
 	lastLife     lifeFilter
 	alerts       []lab.AlertReport
 	warnings     []string

@@ -77,6 +77,8 @@ func (c *evaluation) measureIn(q lab.Quantity, p period) (m lab.Measurement) {
 		m = notMeasured("%s: expected a percentile such as p99, or max", q.Name())
 	case term.NeedsLoad() && !c.ran && !c.isJudgedByAcceptance(q.Term):
 		m = notMeasured("there was no load")
+	case c.isUnjudged(term):
+		m = notMeasured("%s", c.unjudged)
 	case len(p.spans) == 0:
 		m = notMeasured("the drill never got to %s", q.Period)
 	default:

@@ -68,6 +68,9 @@ func TestRollbackKeepsWritesOfRestoredCluster(t *testing.T) {
 
 	testenv.Must(t, rollback(operation.Options{ConfirmLoss: func(string) error { return nil }}))
 	b.Has(t, "old", "1")
+	if !b.IsReplacing() {
+		t.Error("the judge would blame etcd for the write that the rollback gave up")
+	}
 	if only := b.onlyKept(); !strings.Contains(only, `changes of 1 key ("order/1")`) {
 		t.Errorf("the kept data has %q, want order/1", only)
 	}
@@ -95,6 +98,9 @@ func TestRollbackEndsBesideAMemberThatHasMadeData(t *testing.T) {
 	if look := b.Look(t.Context()); look[0].Leader == "" || look[2].Up {
 		t.Errorf("want the old cluster back, without m3: %+v", look)
 	}
+	if b.IsReplacing() {
+		t.Error("the judge would excuse a loss, although no client has seen the restored data")
+	}
 }
 
 func TestDiscardNamesWritesThatRestoreGaveUp(t *testing.T) {
@@ -102,6 +108,9 @@ func TestDiscardNamesWritesThatRestoreGaveUp(t *testing.T) {
 	b := up(t, 1, 0)
 	b.Put(t, "saved", "1")
 	testenv.Must(t, b.run(&restore.Restore{File: b.snapshot(0, "whole.db"), Force: true}, operation.Options{}))
+	if b.IsReplacing() {
+		t.Error("the judge would excuse a loss, although the restore has ended")
+	}
 	if only := b.onlyKept(); only != "" {
 		t.Errorf("the snapshot had everything, and the old data has %q", only)
 	}

@@ -119,6 +119,18 @@ func (l *Lab) Commands() []lab.Event {
 	return out
 }
 
+// IsReplacing tells whether the last replacement of the store since the last call of Notes has begun, and has not ended.
+func (l *Lab) IsReplacing() (isReplacing bool) {
+	l.seen.mu.Lock()
+	defer l.seen.mu.Unlock()
+	for _, e := range l.seen.all {
+		if e.Kind == lab.EventReplacing || e.Kind == lab.EventReplaced {
+			isReplacing = e.Kind == lab.EventReplacing
+		}
+	}
+	return isReplacing
+}
+
 // Fill fills an action, a fault or a check as the engine does: defaults, arguments
 // written as key=value, validation.
 func Fill(v any, args ...string) error {

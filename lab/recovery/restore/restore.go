@@ -83,6 +83,8 @@ type Restore struct {
 	onEmpty  bool        // the control planes don't exist yet, and get the keys of a backup
 	// isFirstRun is false if the plan is from a journal.
 	isFirstRun bool
+	// isUndoLossless is true once it is known that no client has written to the restored data.
+	isUndoLossless bool
 	// summary is that of a survivor's snapshot, once it has been read.
 	summary *datadir.Summary
 	// account is that of a snapshot that is made from the members' files.

@@ -77,10 +77,10 @@ func (r *Restore) Steps(e *lab.Env) ([]operation.Step, error) {
 			Name:    "replace the data of " + control.JoinNames(all) + " (the old data is kept)",
 			GivesUp: r.describeLoss(),
 			Before:  operation.Chain(stopped, r.verifyAt(swapping, r.verifyNoNewWrites)),
-			Do:      operation.ForEach(all, r.swapData),
+			Do:      operation.Chain(r.beginReplacement, operation.ForEach(all, r.swapData)),
 			// From here on, a host that boots starts the restored cluster.
-			UndoGivesUp: r.findNewClusterWrites,
-			Undo:        operation.Chain(r.stopNewMembers, operation.ForEach(all, r.swapDataBack)),
+			UndoGivesUp: r.findUndoLoss,
+			Undo:        operation.Chain(r.stopNewMembers, operation.ForEach(all, r.swapDataBack), r.withdrawReplacement),
 		},
 		{
 			Name:   r.configureStep(e),
@@ -98,8 +98,15 @@ func (r *Restore) Steps(e *lab.Env) ([]operation.Step, error) {
 				}
 				return errors.Join(control.Start(ctx, e, targets), controlplane.ConnectServers(ctx, e, targets))
 			},
-			Verify: func(ctx context.Context, e *lab.Env) error { return r.verifyNewCluster(ctx, e, targets) },
+			Verify: func(ctx context.Context, e *lab.Env) error {
+				if err := r.verifyNewCluster(ctx, e, targets); err != nil {
+					return err
+				}
+				e.EndReplacement(d.Token)
+				return nil
+			},
 			Undo: func(ctx context.Context, e *lab.Env) error {
+				e.BeginReplacement(d.Token) // The verification of a backup may fail after the one above has passed.
 				if err := control.Stop(ctx, e, all); err != nil {
 					return err
 				}
