@@ -139,10 +139,11 @@ func TestEachKeyOfLoadHasItsEffect(t *testing.T) {
 		"min-rate": {keys: "min-rate: 900000/s", effect: func(o observed) bool { return o.report.TooSlow != "" }},
 	}
 	elsewhere := map[string]string{
-		"timeout": "TestProbesOutwaitTheClientsUnlessTimeoutIsWritten",
-		"backoff": "TestRefusedClientsBackOffAndAreAnError",
-		"api":     "TestKubernetesAndEtcd",
-		"warmup":  "TestWarmupComesBeforeTheFirstStep, in package engine",
+		"timeout":   "TestProbesOutwaitTheClientsUnlessTimeoutIsWritten",
+		"backoff":   "TestRefusedClientsBackOffAndAreAnError",
+		"api":       "TestKubernetesAndEtcd",
+		"keepalive": "TestBalancedClientsLeaveAHungMemberOnlyWithKeepalive",
+		"warmup":    "TestWarmupComesBeforeTheFirstStep, in package engine",
 	}
 	usual := observe(t, c, "", 300, nil)
 	for field := range reflect.TypeFor[lab.LoadSpec]().Fields() {
