@@ -85,7 +85,11 @@ func (p *dotPlot) setAxis(rows []*results.Row) {
 	}
 	highest = cmp.Or(highest, 1)
 
-	step := math.Pow(10, math.Floor(math.Log10(highest/5)))
+	unit := 1.0
+	for p.metric.Unit == lab.UnitBytes && unit*1024 <= highest {
+		unit *= 1024
+	}
+	step := unit * math.Pow(10, math.Floor(math.Log10(highest/unit/5)))
 	for _, factor := range []float64{1, 2, 5, 10} {
 		if 5*step*factor >= highest {
 			step *= factor

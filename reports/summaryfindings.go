@@ -20,7 +20,7 @@ func stateFindings(r *results.Result) []statement {
 	all := stateRegressions(r)
 	findings := r.ListFindings()
 	for _, c := range findings {
-		if c.Regression != lab.Fail { // That has its sentence already.
+		if c.Regression == "" || c.Regression == lab.Pass { // The others have their sentence already.
 			all = append(all, statement{Text: describeFinding(r, c, string(c.Finding())), IsWorse: c.Finding() == results.Worse})
 		}
 	}

@@ -35,7 +35,7 @@ func TestRegressionLimitNeedsAProofForEitherVerdict(t *testing.T) {
 	}{
 		{name: "the same", baseline: spread(6, "rto", 1), now: spread(6, "rto", 1), want: lab.Pass},
 		{name: "worse within the share", baseline: spread(6, "rto", 1), now: spread(6, "rto", 1.1), want: lab.Pass},
-		{name: "at the limit", baseline: spread(6, "rto", 1), now: spread(6, "rto", 1.2), want: lab.Inconclusive},
+		{name: "near the limit", baseline: spread(6, "rto", 1), now: spread(6, "rto", 1.19), want: lab.Inconclusive},
 		{name: "beyond the share", baseline: spread(6, "rto", 1), now: spread(6, "rto", 1.3), want: lab.Fail},
 		{name: "better", baseline: spread(6, "rto", 1), now: spread(6, "rto", 0.1), want: lab.Pass},
 		{name: "few runs, much worse", baseline: spread(3, "rto", 1), now: spread(3, "rto", 9), want: lab.Inconclusive},

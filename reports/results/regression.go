@@ -37,16 +37,16 @@ func (r *Result) limitRegression(share float64) {
 	if len(limited) == 0 {
 		r.Regression.Verdict = lab.Inconclusive
 	}
-	tests := countTests(slices.DeleteFunc(slices.Clone(limited), func(c Comparison) bool { return c.reference == nil }))
 	for _, c := range limited {
-		c.Regression = c.judgeRegression(share, tests)
+		c.Regression = c.judgeRegression(share)
 		r.Regression.Verdict = lab.Worst(r.Regression.Verdict, c.Regression)
 	}
 	r.Verdict = lab.Worst(r.Verdict, r.Regression.Verdict)
 }
 
-// judgeRegression needs a proof for either answer. So runs that are too few for their scatter are inconclusive.
-func (c Comparison) judgeRegression(share float64, tests int) lab.Verdict {
+// judgeRegression fails a real difference that is larger than the share. A pass needs its own proof, so runs that are
+// too few for their scatter are inconclusive.
+func (c Comparison) judgeRegression(share float64) lab.Verdict {
 	if c.reference == nil {
 		return lab.Inconclusive
 	}
@@ -56,13 +56,15 @@ func (c Comparison) judgeRegression(share float64, tests int) lab.Verdict {
 
 	limit := c.reference.sample.Scale(1 + share)
 	isWithin := stats.IsAtMost(c.noticed, limit)
+	isMedianBeyond := c.Median.Low > stats.Summarize(limit).Median.High
 	if c.HigherIsBetter {
 		limit = c.reference.sample.Scale(max(0, 1-share))
 		isWithin = stats.IsAtMost(limit, c.sample)
+		isMedianBeyond = c.Median.High < stats.Summarize(limit).Median.Low
 	}
 	hidesDamage := c.IsAboutData() && c.Worst.High > c.reference.Worst.Low*(1+share)
 	switch {
-	case stats.Compare(limit, c.sample, tests).Direction == c.worseDirection():
+	case c.Finding() == Worse && isMedianBeyond:
 		return lab.Fail
 	case isWithin && !hidesDamage:
 		return lab.Pass

@@ -71,7 +71,7 @@ func New(in Input) *Result {
 	r.measureTime(runs)
 
 	if in.Planned == 0 {
-		r.checkComplete(runs)
+		r.checkComplete(runs, in.Baseline)
 	} else if in.Planned > len(runs) {
 		r.NotRun = in.Planned - len(runs)
 		r.Missing = append(r.Missing, fmt.Sprintf("The command stopped after %d of %s.", len(runs), lab.Counted(in.Planned, "run")))

@@ -144,6 +144,13 @@ func TestUnfinishedSuiteDoesNotPassUntilItIsRunAgain(t *testing.T) {
 	}
 }
 
+func TestSuiteIsWholeIfItsOtherRunsAreTheBaseline(t *testing.T) {
+	runs := newRuns(4, 1, KeyBatch, "first", KeyBatchSize, "4")
+	if r := New(Input{Runs: runs[:2], Baseline: runs[2:]}); r.Verdict != lab.Pass {
+		t.Errorf("%s, %q", r.Verdict, r.Missing)
+	}
+}
+
 func TestParseShardOnlyAcceptsShardsThatExist(t *testing.T) {
 	random := rand.New(rand.NewPCG(1, 2))
 	for range 1000 {

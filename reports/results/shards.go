@@ -73,14 +73,14 @@ type shardSet struct {
 }
 
 // checkComplete says which shards and runs are missing.
-func (r *Result) checkComplete(runs []*Run) {
+func (r *Result) checkComplete(runs, baseline []*Run) {
 	sets := map[string]*shardSet{}
 	batches := listBatches(runs)
 	for _, b := range batches {
 		env := b.first.report.Environment
 		shard, err := ParseShard(env[KeyShard])
 		if err != nil {
-			r.checkBatch(b, batches)
+			r.checkBatch(b, batches, baseline)
 			continue
 		}
 
@@ -105,8 +105,14 @@ func (r *Result) checkComplete(runs []*Run) {
 
 // checkBatch keeps an unfinished suite from passing, because the runs that it lacks might have failed.
 // It only makes a note if people have picked some of the runs, or if the same command has made all of them another time.
-func (r *Result) checkBatch(b *batch, all []*batch) {
-	if b.found >= b.planned {
+func (r *Result) checkBatch(b *batch, all []*batch, baseline []*Run) {
+	found := b.found
+	for _, run := range baseline {
+		if run.report.Environment[KeyBatch] == b.first.report.Environment[KeyBatch] {
+			found++ // People may compare one part of a suite with the rest.
+		}
+	}
+	if found >= b.planned {
 		return
 	}
 	sentence := fmt.Sprintf("The command that made %s had %d runs to make, and this summary has %d of them.", b.first.ID, b.planned, b.found)

@@ -45,7 +45,7 @@ func ListRepeated(report *lab.Report) []Figure {
 			values = append(values, rangeOf(round))
 		}
 		isMain := slices.Contains([]string{"outage", "read-outage", "etcd-outage", "failed"}, m.term.Name) || m.quantity.Percentile == "p99"
-		if len(values) < 2 || !isMain && !m.IsExpected {
+		if len(values) < 2 || !isMain {
 			continue
 		}
 		if row := newRow(m, stats.Sample{values}); row.Worst != unknown() {

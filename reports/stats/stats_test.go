@@ -123,3 +123,21 @@ func TestRoundsOfOneRunAreNoIndependentEvidence(t *testing.T) {
 		t.Errorf("the interval %v is narrower than that of six runs", got.Interval)
 	}
 }
+
+func TestLimitIsRarelyProvenUnlessItHolds(t *testing.T) {
+	random := rand.New(rand.NewPCG(3, 4))
+	countProofs := func(runs int, factor float64) (proofs int) {
+		for range 200 {
+			if IsAtMost(drawFailovers(random, runs, 0).Scale(factor), drawFailovers(random, runs, 0).Scale(1.2)) {
+				proofs++
+			}
+		}
+		return proofs
+	}
+	if proofs := countProofs(6, 1.25); proofs > 10 {
+		t.Errorf("a limit that is broken was proven %d times in 200", proofs)
+	}
+	if proofs := countProofs(20, 1); proofs < 180 {
+		t.Errorf("20 unchanged failovers kept within 20%% only %d times in 200", proofs)
+	}
+}
