@@ -4,6 +4,7 @@ import (
 	"context"
 	"math"
 	"net"
+	"net/url"
 	"slices"
 	"strings"
 
@@ -13,7 +14,6 @@ import (
 	"google.golang.org/grpc/credentials/insecure"
 
 	"github.com/etcdrill/etcdrill/lab"
-	"github.com/etcdrill/etcdrill/lab/address"
 	"github.com/etcdrill/etcdrill/lab/etcd"
 )
 
@@ -41,7 +41,7 @@ func newBalancedEndpoint(c *lab.Cluster, members []*lab.Node, spec lab.LoadSpec,
 			s.close()
 			return nil, err
 		}
-		*l = line{client: client, kv: clientv3.RetryKVClient(client), lease: lease, isBalanced: true}
+		*l = line{client: client, kv: clientv3.RetryKVClient(client), lease: lease, isBalanced: true, isTracked: true}
 	}
 	return s, nil
 }
@@ -77,7 +77,9 @@ type memberInfo struct {
 func newNamingCredentials(c *lab.Cluster) namingCredentials {
 	n := namingCredentials{TransportCredentials: etcd.Credentials(c), members: map[string]string{}}
 	for _, m := range c.Nodes {
-		n.members[address.ParseURL(m.Etcd.ClientURL).Host] = m.Name
+		if u, err := url.Parse(m.Etcd.ClientURL); err == nil {
+			n.members[u.Host] = m.Name
+		}
 	}
 	switch {
 	case n.TransportCredentials != nil:

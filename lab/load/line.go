@@ -97,9 +97,15 @@ type line struct {
 	lease  int64        // of all keys written; 0: none
 
 	isBalanced bool
+	// isTracked says that a request may take several attempts, which trackDelivery follows. Other lines save its cost.
+	isTracked bool
 }
 
 func (l *line) open(c *lab.Cluster, m *lab.Node, pause time.Duration) error {
+	login := etcd.LoginOptions(c)
+	if l.isTracked = len(login) > 0; l.isTracked {
+		login = append(login, grpc.WithChainUnaryInterceptor(trackDelivery))
+	}
 	cfg := clientv3.Config{
 		Endpoints:       []string{m.Etcd.ClientURL},
 		TLS:             c.TLS,
@@ -111,9 +117,8 @@ func (l *line) open(c *lab.Cluster, m *lab.Node, pause time.Duration) error {
 		// TCP's own, ever longer pauses.
 		DialKeepAliveTime:    10 * time.Second,
 		DialKeepAliveTimeout: 2 * time.Second,
-		DialOptions: append(etcd.LoginOptions(c),
+		DialOptions: append(login,
 			etcd.ViaHosts(m),
-			grpc.WithChainUnaryInterceptor(trackDelivery),
 			grpc.WithDisableRetry(),
 			grpc.WithDefaultCallOptions(grpc.MaxCallRecvMsgSize(math.MaxInt32)),
 			// gRPC's own pause between two dials begins at one second and
@@ -207,7 +212,10 @@ func (l *line) perform(h *lab.History, op *lab.Op, size int, wait *patience) {
 // send does one operation with a key of etcd.
 func (l *line) send(ctx context.Context, op *lab.Op, size int) (lab.Outcome, error) {
 	d := &delivery{isWrite: op.Kind != lab.OpGet}
-	opts := []grpc.CallOption{d, grpc.Peer(&d.peer), grpc.WaitForReady(l.isBalanced)}
+	opts := []grpc.CallOption{grpc.Peer(&d.peer), grpc.WaitForReady(l.isBalanced)}
+	if l.isTracked {
+		opts = append(opts, d)
+	}
 	key := []byte(op.Key)
 	var err error
 	switch op.Kind {
@@ -235,6 +243,9 @@ func (l *line) send(ctx context.Context, op *lab.Op, size int) (lab.Outcome, err
 			op.Revision = resp.Header.Revision
 			op.Value, op.Mod = parseValue(resp, size)
 		}
+	}
+	if !l.isTracked {
+		d.noteAttempt(err)
 	}
 	if l.isBalanced {
 		op.Member = d.member

@@ -426,3 +426,25 @@ func TestThousandClients(t *testing.T) {
 		t.Errorf("judged %s: %s\n%+v", rep.Verdict, rep.Reason, rep.Findings)
 	}
 }
+
+func TestBalancedClientsLogInAgainWhenTheirTokenIsRefused(t *testing.T) {
+	c := up(t, 1, map[string]string{"bcrypt-cost": "4"})
+	testenv.Must(t, labtest.EnableAuth(t.Context(), labtest.Connect(t, c.Cluster), "secret"))
+	testenv.Must(t, etcd.SaveLogin(c.Dir, etcd.Login{User: "root", Password: "secret", Token: "unknown.1"}))
+	s := spec()
+	s.Through.Text = lab.ThroughBalanced
+	s.Timeout, s.Probe = time.Minute, 500*time.Millisecond
+	r := newRecord(t)
+	l := start(t, c, s, r)
+	until(t, "100 acknowledged writes", func() bool { return l.Acked() >= 100 })
+	stop(t, l)
+	ops, journal := r.read(t)
+	if rep := judge.Report(t.Context(), journal, ops); rep.Verdict != lab.Pass {
+		t.Errorf("judged %s: %s", rep.Verdict, rep.Reason)
+	}
+	for _, op := range ops {
+		if op.Client > 0 && (op.Outcome != lab.OK || op.Member != "m1") {
+			t.Fatalf("want an answer of m1: %+v", op)
+		}
+	}
+}

@@ -52,6 +52,12 @@ func trackDelivery(
 
 	d.peer = peer.Peer{}
 	err := invoke(ctx, method, req, reply, cc, opts...)
+	d.noteAttempt(err)
+	return err
+}
+
+// noteAttempt takes the result of the attempt that d.peer is about.
+func (d *delivery) noteAttempt(err error) {
 	if to, isNamed := d.peer.AuthInfo.(memberInfo); isNamed {
 		d.member = to.member
 	}
@@ -59,7 +65,6 @@ func trackDelivery(
 	if err != nil && wasSent && !isRefusedByEtcd(err) {
 		d.doubt = err
 	}
-	return err
 }
 
 func findDelivery(opts []grpc.CallOption) *delivery {
