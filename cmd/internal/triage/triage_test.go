@@ -13,7 +13,6 @@ import (
 	"github.com/etcdrill/etcdrill/lab/drill"
 	"github.com/etcdrill/etcdrill/lab/engine"
 	"github.com/etcdrill/etcdrill/lab/etcd"
-	"github.com/etcdrill/etcdrill/lab/judge"
 	"github.com/etcdrill/etcdrill/scenarios"
 )
 
@@ -137,7 +136,6 @@ func TestJudgeRun(t *testing.T) {
 		for _, change := range c.changes {
 			change(r)
 		}
-		judge.Upgrade(r)
 		if got := JudgeRun(r); got.Kind != c.want {
 			t.Errorf("%s: %s, want %s", name, got, c.want)
 		}
