@@ -45,6 +45,9 @@ func (c *evaluation) measureLinearizability(lab.Quantity, period) lab.Measuremen
 		*m.AtMost += float64(len(l.Unknown))
 		return m
 	}
+	if len(l.Unknown) == 0 {
+		return undecided("unknown: the run has not ended, so the writes that were under way are not recorded")
+	}
 	return undecided("unknown: %d keys take more than the budget of %d steps: %s", len(l.Unknown), c.steps, lab.JoinFirst(l.Unknown, 5))
 }
 

@@ -128,7 +128,24 @@ func (c *evaluation) measureAll(ctx context.Context) {
 	c.reached = roundRate(Reached(h, s.firstBreak()))
 	h.collectGarbage()
 	c.judgeLives(ctx)
+	if c.mayLackWrites() {
+		c.withdrawAccusations()
+	}
 	h.collectGarbage() // drawings come next
+}
+
+// mayLackWrites tells whether reads and watchers may have seen writes that the history lacks. A write is recorded when it
+// returns, so a run that was killed lacks those that were under way.
+func (c *evaluation) mayLackWrites() bool { return !c.story.ended && !c.history.hasMarker() }
+
+// withdrawAccusations makes the violations undecided that a write outside the history would explain.
+func (c *evaluation) withdrawAccusations() {
+	if c.linear.Answer == "no" {
+		c.linear = Linear{Answer: "unknown"}
+	}
+	if c.watched.Count > 0 {
+		c.watched = Watched{Watchers: c.watched.Watchers, Behind: make([]string, c.watched.Watchers)}
+	}
 }
 
 // judgeLives judges one life of the store after the other: a sorted record is large.

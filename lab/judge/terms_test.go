@@ -146,3 +146,14 @@ func TestLastWriteThroughAnotherMemberEndsNoOutage(t *testing.T) {
 		}
 	}
 }
+
+func TestAKilledRunIsNotAccusedOfWritesThatWereUnderWay(t *testing.T) {
+	r := newRuleRun(t).with("watch @2; put k=a @2; event k=a #2; event k=b #3; get k=b @3 #3")
+	r.drill.Load.Watch = true
+	if rep := r.judge(); rep.Verdict != lab.Fail {
+		t.Errorf("a whole run: %s, %s", rep.Verdict, rep.Reason)
+	}
+	if rep := Report(t.Context(), r.events, r.ops); rep.Verdict != lab.Error || len(rep.Findings) > 0 || rep.Linearizable != "unknown" {
+		t.Errorf("a killed one: %s, %s, %+v", rep.Verdict, rep.Reason, rep.Findings)
+	}
+}
