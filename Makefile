@@ -86,10 +86,13 @@ test-faults: build ## operations whose calls to hosts fail, a sample; ALL=1: eac
 	$(if $(ALL),PATH="$(KIND):$$PATH" ETCDRILL_KIND_CONFIG=$(KIND)/config.yaml ETCDRILL_MUST=docker$(comma)kube$(comma)kind ETCDRILL_KUBE_NEXT="$(KUBE)/next") ETCDRILL_FAULTS=$(FAULTS) $(BINARY) \
 	$(call tests,needs=faults,-count 1 -timeout $(if $(ALL),0,20m) -parallel 4)
 
-# `go doc ./lab/judge/witness`. Every fourth seed needs a container engine. The records stay in bin/witness.
-test-witness: build ## the figures of two generated drills, compared with a plain etcd client; SEEDS=101-160 chooses others
-	rm -rf bin/witness && mkdir bin/witness
-	ETCDRILL_WITNESS=$(or $(SEEDS),1$(comma)11) $(BINARY) $(call tests,needs=witness,-count 1 -timeout 3h -artifacts -outputdir bin/witness)
+# docs/project-ci.md, "An independent witness". Every fourth seed needs a container engine. The records stay in bin/witness.
+# The default seeds name their faults, so that a new fault doesn't change them. The format shows each seed as it ends.
+test-witness: SUM = $(GOTESTSUM) --format standard-verbose --hide-summary all
+test-witness: build ## the verdicts of two generated drills, checked by a plain etcd client; SEEDS=101-160 chooses others
+	$(if $(SEEDS),,rm -rf bin/witness;) mkdir -p bin/witness
+	ETCDRILL_WITNESS=$(or $(SEEDS),1:crash$(comma)3:rewind) $(BINARY) \
+	$(call tests,needs=witness,-count 1 -timeout 3h -artifacts -outputdir bin/witness)
 
 # docs/project-ci.md, "Mutation tests". It is not part of CI. The same command continues an interrupted round.
 MUTATED ?= ./lab/judge ./lab/check ./lab/inspect/diagnosis ./lab/recovery/plan ./lab/gate ./lab/operation \

@@ -26,8 +26,7 @@ func TestFsyncTimeAgreesWithPrometheus(t *testing.T) {
 	if binary == "" {
 		t.Skip("set ETCDRILL_PROMETHEUS to the binary of a Prometheus server")
 	}
-	r := startRun(t, drill{driver: "local", members: 3, election: time.Second, preVote: true, clients: 1, rate: 10, keys: 4, size: 64,
-		faults: []string{"slow-disk, member: m1, delay: 100ms, for: 12s"}}, 1)
+	r := startRun(t, newPlainDrill(fault{name: "slow-disk", args: values{"member": "m1", "delay": "100ms", "for": "12s"}}), 1)
 	firstStep := r.awaitStep(t, r.firstPipe)
 	server := startPrometheus(t, binary, r.readEnv(t))
 	must(t, firstStep.Close())

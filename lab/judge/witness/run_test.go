@@ -8,6 +8,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"slices"
 	"strings"
 	"syscall"
 	"testing"
@@ -22,14 +23,15 @@ type run struct {
 	home, out           string
 	firstPipe, lastPipe string
 
-	output bytes.Buffer
-	exited chan struct{}
+	started time.Time
+	output  bytes.Buffer
+	exited  chan struct{}
 }
 
 // startRun starts a drill. If the test ends first, the run is interrupted and removes its lab.
-func startRun(t *testing.T, d drill, seed uint64) *run {
+func startRun(t *testing.T, d drill, seed int) *run {
 	home := t.TempDir()
-	r := &run{driver: d.driver, home: home, out: t.ArtifactDir(), exited: make(chan struct{}),
+	r := &run{driver: d.driver, home: home, out: t.ArtifactDir(), exited: make(chan struct{}), started: time.Now(),
 		firstPipe: filepath.Join(home, "first"), lastPipe: filepath.Join(home, "last")}
 	must(t, syscall.Mkfifo(r.firstPipe, 0o600))
 	must(t, syscall.Mkfifo(r.lastPipe, 0o600))
@@ -91,10 +93,48 @@ func (r *run) readEnv(t *testing.T) map[string]string {
 	return env
 }
 
-func (r *run) awaitReport(t *testing.T) (rep report) {
+func (r *run) awaitReport(t *testing.T) report {
 	<-r.exited
-	data, err := os.ReadFile(filepath.Join(r.findRecord(t), "report.json"))
+	return readReport(t, r.findRecord(t))
+}
+
+func readReport(t *testing.T, dir string) (rep report) {
+	data, err := os.ReadFile(filepath.Join(dir, "report.json"))
 	must(t, err)
 	must(t, json.Unmarshal(data, &rep))
 	return rep
+}
+
+// judgeAgain returns the report of a copy of the record, whose drill expects the limits.
+func (r *run) judgeAgain(t *testing.T, limits []limit) report {
+	dir := filepath.Join(r.out, "with-limits")
+	must(t, os.CopyFS(dir, os.DirFS(r.findRecord(t))))
+	must(t, os.Remove(filepath.Join(dir, "report.json")))
+	file := filepath.Join(dir, "events.ndjson")
+	events, err := os.ReadFile(file)
+	must(t, err)
+	head, rest, _ := bytes.Cut(events, []byte("\n"))
+	must(t, os.WriteFile(file, slices.Concat(replaceExpectations(t, head, limits), []byte("\n"), rest), 0o600))
+
+	out, _ := r.command(t.Context(), "report", dir).CombinedOutput() // It fails, because half of the limits are broken.
+	if _, err := os.Stat(filepath.Join(dir, "report.json")); err != nil {
+		t.Fatalf("the record got no new report:\n%s", out)
+	}
+	return readReport(t, dir)
+}
+
+// replaceExpectations changes the first event of a record, which has the drill.
+func replaceExpectations(t *testing.T, head []byte, limits []limit) []byte {
+	var event map[string]any
+	decoder := json.NewDecoder(bytes.NewReader(head))
+	decoder.UseNumber()
+	must(t, decoder.Decode(&event))
+	var encoded []map[string]any
+	for _, l := range limits {
+		encoded = append(encoded, l.encode())
+	}
+	event["run"].(map[string]any)["drill"].(map[string]any)["Expect"] = encoded
+	changed, err := json.Marshal(event)
+	must(t, err)
+	return changed
 }

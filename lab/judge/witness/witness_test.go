@@ -2,7 +2,6 @@ package witness
 
 import (
 	"cmp"
-	"context"
 	"fmt"
 	"go/build"
 	"os"
@@ -10,6 +9,7 @@ import (
 	"strconv"
 	"strings"
 	"testing"
+	"time"
 )
 
 //test:needs witness
@@ -18,55 +18,46 @@ func TestReportsAgreeWithAWitness(t *testing.T) {
 	if seeds == "" {
 		t.Skip("`make test-witness` runs it")
 	}
+	c := readCatalogue(t)
 	for part := range strings.SplitSeq(seeds, ",") {
-		from, to, _ := strings.Cut(part, "-")
-		first, firstErr := strconv.ParseUint(from, 10, 32)
-		last, lastErr := strconv.ParseUint(cmp.Or(to, from), 10, 32)
+		numbers, named, _ := strings.Cut(part, ":")
+		from, to, _ := strings.Cut(numbers, "-")
+		first, firstErr := strconv.Atoi(from)
+		last, lastErr := strconv.Atoi(cmp.Or(to, from))
 		if firstErr != nil || lastErr != nil || last < first {
-			t.Fatalf("seeds %q: expected numbers and ranges, such as 7,101-160", seeds)
+			t.Fatalf("seeds %q: expected numbers and ranges, which may name their fault, such as 7:crash,101-160", seeds)
+		}
+		if named != "" && !slices.Contains(c.listDrawnFaults(), named) {
+			t.Fatalf("seeds %q: expected one of the faults %s", part, strings.Join(c.listDrawnFaults(), ", "))
 		}
 		for seed := first; seed <= last; seed++ {
-			t.Run(fmt.Sprint(seed), func(t *testing.T) { watchDrill(t, seed) })
+			faults := c.chooseFaults(seed)
+			if named != "" {
+				faults = []string{named}
+			}
+			t.Run(fmt.Sprint(seed), func(t *testing.T) { checkSeed(t, c, seed, faults) })
 		}
 	}
 }
 
-func watchDrill(t *testing.T, seed uint64) {
-	d := drawDrill(seed)
-	t.Logf("%s, %d members, through %v: %s", d.driver, d.members, d.through, strings.Join(d.faults, "; "))
+// checkSeed ends with one line about the seed, however far it gets.
+func checkSeed(t *testing.T, c *catalogue, seed int, faults []string) {
+	d := c.drawDrill(t, seed, faults)
+	var n tally
+	defer func(began time.Time) {
+		outcome := "agrees"
+		if t.Failed() {
+			outcome = "FAILED"
+		}
+		t.Logf("seed %d %s in %.0fs: %d limits, %d decided, %d false: %s", seed, outcome, time.Since(began).Seconds(), n.all, n.decided, n.wrong, d)
+	}(time.Now())
+
 	r := startRun(t, d, seed)
-
-	firstStep := r.awaitStep(t, r.firstPipe)
-	env := r.readEnv(t)
-	c, reader := connect(t, d, env), connect(t, d, env)
-	reader.readKeys(t)
-	c.readKeys(t) // No fault may begin before the witness is connected.
-	writing, stopWriting := context.WithCancel(t.Context())
-	defer stopWriting()
-	written, read := make(chan []request, 1), make(chan []request, 1)
-	go func() { written <- c.repeat(writing, put) }()
-	go func() { read <- reader.repeat(writing, get) }()
-	must(t, firstStep.Close())
-
-	lastStep := r.awaitStep(t, r.lastPipe)
-	c.readKeys(t) // A member that has just returned may have caused another outage.
-	stopWriting()
-	writes, reads := <-written, <-read
-	acks := keepAnswered(writes)
-	if len(acks) == 0 {
-		t.Fatal("the witness could not write")
-	}
-	lost := c.countLost(t, acks)
-	must(t, lastStep.Close())
-
-	rep := r.awaitReport(t)
-	t.Log("verdict:", rep.Verdict)
-	compareOutages(t, rep, acks)
-	compareMedian(t, "all writes", rep.Latency["write"].Median, sortLatencies(acks))
-	elections := readElections(t, rep, r.findRecord(t))
-	compareElections(t, rep, elections)
-	compareFaults(t, rep, len(d.faults), writes, reads, elections)
-	compareLosses(t, rep, lost)
+	e := observe(t, d, r)
+	n = checkVerdicts(t, c, r, e)
+	compareOutages(t, e)
+	compareTerms(t, e)
+	compareMembers(t, e)
 }
 
 func TestWitnessImportsNothingOfOurs(t *testing.T) {
