@@ -66,7 +66,7 @@ func listChosenValues(name string) string {
 		"load.rate":      "10/s 50/s 50/s 200/s 200/s 500/s",
 		"load.reads":     "0 0.3 0.7",
 		"load.size":      "32 1KiB 2KiB",
-		"load.through":   "all m1 m1,m2 balanced balanced",
+		"load.through":   "all m1 m1,m2 balanced",
 		"load.timeout":   "1s 3s",
 		"load.txns":      "0 0.05 0.1",
 		"load.warmup":    "100ms 1s",

@@ -72,7 +72,8 @@ func newCluster(t *testing.T, env map[string]string) cluster {
 // dialEach connects to each member with plain gRPC, so that no retry hides a failure.
 func (c cluster) dialEach(t *testing.T) (conns []*grpc.ClientConn) {
 	const pause = 20 * time.Millisecond
-	reconnect := grpc.ConnectParams{Backoff: backoff.Config{BaseDelay: pause, Multiplier: 1, MaxDelay: pause}, MinConnectTimeout: patience}
+	steady := backoff.Config{BaseDelay: pause, Multiplier: 1, MaxDelay: pause}
+	reconnect := grpc.ConnectParams{Backoff: steady, MinConnectTimeout: patience}
 	for _, url := range c.urls {
 		conn, err := grpc.NewClient(strings.TrimPrefix(url, "https://"),
 			grpc.WithTransportCredentials(credentials.NewTLS(c.tls)), grpc.WithConnectParams(reconnect), grpc.WithNoProxy(),

@@ -36,7 +36,7 @@ type result struct{ Text, Measured, Verdict string }
 
 // compareOutages compares when writes were down.
 func compareOutages(t *testing.T, e evidence) {
-	if !e.hasProbes() {
+	if !e.hasProbes() || e.drill.getBackoff() > requestInterval { // The report then has only a range for the longest one.
 		return
 	}
 	var reported []span

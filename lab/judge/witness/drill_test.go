@@ -90,6 +90,17 @@ func (d drill) getProbeTimeout() time.Duration {
 	return d.load.getDuration("timeout", 5*time.Second+2*d.getElectionTimeout())
 }
 
+func (d drill) getBackoff() time.Duration { return d.load.getDuration("backoff", 10*time.Millisecond) }
+
+// getRate returns requests per second. Each drawn load has a rate.
+func (d drill) getRate() float64 {
+	rate, _ := strconv.ParseFloat(strings.TrimSuffix(d.load["rate"], "/s"), 64)
+	return rate
+}
+
+// hasLargeValues tells whether the clients measure beside the probes, with larger requests than the witness.
+func (d drill) hasLargeValues() bool { return d.load["size"] == "2KiB" }
+
 func (d drill) isBalanced() bool { return d.load["through"] == "balanced" }
 
 // usesMember tells whether the load sends requests to a member, such as m1.

@@ -56,13 +56,13 @@ func (f figure) listLimits() (limits []limit) {
 		low, high = math.Ceil(f.low), math.Floor(f.high)
 	}
 	if low > 0 {
-		limits = append(limits, limit{f, ">=", low, true}, limit{f, "<", low, false})
+		limits = append(limits, limit{f, "<", low, false}, limit{f, ">=", low, true})
 	}
 	if low > 0 && f.unit != relative {
 		limits = append(limits, limit{f, "==", 0, false})
 	}
 	if !math.IsInf(high, 1) {
-		limits = append(limits, limit{f, "<=", high, true}, limit{f, ">", high, false})
+		limits = append(limits, limit{f, ">", high, false}, limit{f, "<=", high, true})
 	}
 	return limits
 }
@@ -143,9 +143,10 @@ func checkVerdicts(t *testing.T, c *catalogue, r *run, e evidence) (n tally) {
 	return n
 }
 
-// mustDecide keeps a judge from agreeing by deciding nothing. With default probes, it has all the evidence for these figures.
+// mustDecide keeps a judge from agreeing by deciding nothing. With a default load, it has all the evidence for these figures.
 func (e evidence) mustDecide(l limit) bool {
-	isSharp := e.drill.getProbeInterval() == requestInterval
+	d := e.drill
+	isSharp := d.getProbeInterval() == requestInterval && d.getBackoff() <= requestInterval && !d.hasLargeValues()
 	return isSharp && slices.Contains([]string{"outage", "read-outage", "failed", "lost"}, l.figure.name)
 }
 

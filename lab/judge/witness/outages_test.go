@@ -1,39 +1,45 @@
 package witness
 
-import "slices"
+import (
+	"slices"
+	"time"
+)
 
 // shortestOutage is the longest gap that a total leaves out.
 const shortestOutage = 0.1
 
 // listGaps returns the time from each answer to the next one, or until the witness stopped.
-func (e evidence) listGaps(answers []request) (gaps []span) {
-	for i, r := range answers {
+func (e evidence) listGaps(answers []time.Time) (gaps []span) {
+	for i, at := range answers {
 		next := e.stopped
 		if i+1 < len(answers) {
-			next = answers[i+1].ended
+			next = answers[i+1]
 		}
-		gaps = append(gaps, span{Start: e.at(r.ended), End: e.at(next)})
+		gaps = append(gaps, span{Start: e.at(at), End: e.at(next)})
 	}
 	return gaps
 }
 
 // listShortGaps lets each answer end a gap.
-func (e evidence) listShortGaps(all []request) []span { return e.listGaps(keep(all, isAnswered)) }
+func (e evidence) listShortGaps(all []request) []span {
+	var answers []time.Time
+	for _, r := range keep(all, isAnswered) {
+		answers = append(answers, r.ended)
+	}
+	return e.listGaps(answers)
+}
 
 // listLongGaps leaves out the requests that were under way when a gap began. Whether a client had one is luck.
 func (e evidence) listLongGaps(all []request) []span {
-	var kept []request
+	var answers []time.Time
+	var gapStart time.Time
 	for _, r := range keep(all, isAnswered) {
-		if len(kept) > 0 {
-			gapStart := kept[len(kept)-1].ended
-			wasUnderWay := r.sent.Sub(gapStart).Abs() <= 2*requestInterval
-			if wasUnderWay && r.ended.Sub(gapStart).Seconds() > shortestOutage {
-				continue
-			}
+		wasUnderWay := r.sent.Sub(gapStart).Abs() <= 2*requestInterval
+		if !wasUnderWay || r.ended.Sub(gapStart).Seconds() <= shortestOutage {
+			answers, gapStart = append(answers, r.ended), r.ended
 		}
-		kept = append(kept, r)
 	}
-	return e.listGaps(kept)
+	return e.listGaps(answers)
 }
 
 // findLongest returns the most that one gap has in common with a period, if it began before the period's end.

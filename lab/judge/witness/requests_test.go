@@ -2,10 +2,10 @@ package witness
 
 import (
 	"cmp"
+	"maps"
 	"math"
 	"slices"
-	"strconv"
-	"strings"
+	"time"
 )
 
 // fewestRequests is how many the witness needs for a percentile or a share.
@@ -62,8 +62,7 @@ func (e evidence) measureLatency(all []request, p period, q float64) bounds {
 	b := bounds{findQuantile(least, lowest, e.countBlurred()).low, findQuantile(most, highest, e.countBlurred()).high}
 
 	mayHaveLostProposal := highest > 0.5 && e.countElections(p).high > 0 && p.name != "before"
-	hasLargeValues := e.drill.load["size"] == "2KiB" // Then the clients measure too.
-	if mayHaveLostProposal || hasLargeValues {
+	if mayHaveLostProposal || e.drill.hasLargeValues() {
 		b.high = math.Inf(1)
 	}
 	return b
@@ -84,15 +83,18 @@ func (e evidence) measureWatchDelay(p period, q float64) bounds {
 		slowest = append(slowest, delay)
 	}
 	b := bounds{high: findQuantile(slowest, 1, e.countBlurred()).high}
-	b.high += d.load.getDuration("backoff", requestInterval).Seconds() // The load's watchers pause for that long.
+	for _, got := range e.watchers { // Whether an event was under way when a watcher fell silent is luck.
+		silences := e.listGaps(slices.SortedFunc(maps.Values(got), time.Time.Compare))
+		b.high = max(b.high, e.widenTime(bounds{high: findLongestNear(silences, p)}).high)
+	}
+	b.high += d.getBackoff().Seconds() // The load's watchers pause for that long.
 	// They also get more data, which a narrow link delays.
 	if slices.ContainsFunc(d.faults, func(f fault) bool { return f.args["rate"] != "" && f.args["clients"] == "true" }) {
 		b.high = math.Inf(1)
 	}
 
 	// The figure also counts the quick watchers, and the writes of the clients, which may all fall into good times.
-	rate, _ := strconv.ParseFloat(strings.TrimSuffix(d.load["rate"], "/s"), 64) // Each drawn load has one.
-	dilution := float64(len(e.watchers)) * (1 + 2*rate*d.getProbeInterval().Seconds())
+	dilution := float64(len(e.watchers)) * (1 + 2*d.getRate()*d.getProbeInterval().Seconds())
 	if diluted := 1 - (1-q)*dilution; diluted > 0 && e.hasProbes() {
 		b.low = findQuantile(slowest, diluted, e.countBlurred()).low
 	}
@@ -111,6 +113,8 @@ func (e evidence) measureFailures(p period, kinds ...[]request) bounds {
 	}
 	share := findFailedShare(sent)
 	b := bounds{share, share}.widen(failedShare+e.findBlur()/p.length(), 0)
+	// The share of the clients counts if it is much higher, and each of them may have had a request under way.
+	b.high += e.drill.load.getNumber("clients", 4) / (e.drill.getRate() * p.length())
 	if !e.hasProbes() { // The clients send more while they are refused, and less while they wait.
 		b.low = 0
 		if share > 0 {

@@ -49,7 +49,8 @@ func checkSeed(t *testing.T, c *catalogue, seed int, faults []string) {
 		if t.Failed() {
 			outcome = "FAILED"
 		}
-		t.Logf("seed %d %s in %.0fs: %d limits, %d decided, %d false: %s", seed, outcome, time.Since(began).Seconds(), n.all, n.decided, n.wrong, d)
+		took := time.Since(began).Round(time.Second)
+		t.Logf("seed %d %s in %s: %d limits, %d decided, %d false: %s", seed, outcome, took, n.all, n.decided, n.wrong, d)
 	}(time.Now())
 
 	r := startRun(t, d, seed)
