@@ -91,7 +91,7 @@ test-faults: build ## operations whose calls to hosts fail, a sample; ALL=1: eac
 test-witness: SUM = $(GOTESTSUM) --format standard-verbose --hide-summary all
 test-witness: build ## the verdicts of two generated drills, checked by a plain etcd client; SEEDS=101-160 chooses others
 	$(if $(SEEDS),,rm -rf bin/witness;) mkdir -p bin/witness
-	ETCDRILL_WITNESS=$(or $(SEEDS),1:crash$(comma)3:rewind) $(BINARY) \
+	ETCDRILL_WITNESS=$(or $(SEEDS),3:crash$(comma)7:rewind) $(BINARY) \
 	$(call tests,needs=witness,-count 1 -timeout 3h -artifacts -outputdir bin/witness)
 
 # docs/project-ci.md, "Mutation tests". It is not part of CI. The same command continues an interrupted round.
