@@ -34,7 +34,8 @@ func (e evidence) listLongGaps(all []request) []span {
 	var answers []time.Time
 	var gapStart time.Time
 	for _, r := range keep(all, isAnswered) {
-		wasUnderWay := r.sent.Sub(gapStart).Abs() <= 2*requestInterval
+		sent := r.sent.Sub(gapStart).Seconds()
+		wasUnderWay := sent >= -shortestOutage-edgeSeconds && sent <= 2*requestInterval.Seconds()
 		if !wasUnderWay || r.ended.Sub(gapStart).Seconds() <= shortestOutage {
 			answers, gapStart = append(answers, r.ended), r.ended
 		}
