@@ -30,12 +30,12 @@ const (
 	patience = 2 * time.Second
 )
 
-type outcome int
+type outcome string
 
 const (
-	answered outcome = iota
-	refused
-	timedOut // This includes a request that was still waiting when the witness stopped.
+	answered outcome = "answered"
+	refused  outcome = "refused"
+	timedOut outcome = "timed out" // This includes a request that was still waiting when the witness stopped.
 )
 
 // request is a write or a read.

@@ -69,7 +69,19 @@ func observe(t *testing.T, d drill, r *run) evidence {
 		t.Fatalf("the report has %d periods for %d faults and the time before", len(e.report.Periods), len(d.faults))
 	}
 	e.elections = readElections(t, e.report, r.findRecord(t))
+	must(t, os.WriteFile(filepath.Join(r.out, "requests.csv"), e.formatRequests(), 0o600))
 	return e
+}
+
+// formatRequests lets people find out who was right. The times are those of the record.
+func (e evidence) formatRequests() []byte {
+	text := []byte("kind,member,sent,ended,outcome\n")
+	for kind, all := range map[string][]request{"write": e.writes, "read": e.reads} {
+		for _, r := range all {
+			text = fmt.Appendf(text, "%s,%s,%.3f,%.3f,%s\n", kind, r.member, e.at(r.sent), e.at(r.ended), r.outcome)
+		}
+	}
+	return text
 }
 
 // at returns the seconds since the run began.
