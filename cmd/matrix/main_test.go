@@ -52,7 +52,8 @@ func TestPass(t *testing.T) {
 	}
 	write("etcdrill", fake, 0o755)
 	write("next/one", `"verdict": "error", "reason": "context deadline exceeded",`, 0o644)
-	write("next/restore-or-not-bad", `"verdict": "fail", "tags": ["damage"], "expect": [{"text": "undone == 0", "verdict": "fail"}],`, 0o644)
+	write("next/restore-or-not-bad", `"verdict": "fail", "tags": ["damage"], `+
+		`"expect": [{"text": "undone == 0", "verdict": "fail", "measurement": {"term": "undone"}}],`, 0o644)
 	write("next/three", `"verdict": "skipped",`, 0o644)
 	write("README.md", begin+"\n"+end+"\n", 0o644)
 	readme := filepath.Join(dir, "README.md")

@@ -6,13 +6,11 @@ import (
 	"strings"
 
 	"github.com/etcdrill/etcdrill/lab"
-	"github.com/etcdrill/etcdrill/lab/judge"
 )
 
 // JudgeRun judges the run of a drill. A drill with the tag "damage" must fail for its own reason,
 // and any other one must pass.
 func JudgeRun(r *lab.Report) Outcome {
-	judge.Upgrade(r)
 	if slices.Contains(r.Tags, "damage") {
 		return JudgeDamage(r)
 	}
@@ -24,7 +22,6 @@ func JudgeRun(r *lab.Report) Outcome {
 
 // JudgeDamage judges a run that must fail for the reason that is on record for its drill.
 func JudgeDamage(r *lab.Report) Outcome {
-	judge.Upgrade(r)
 	d, ok := listDamage()[r.Drill]
 	if !ok {
 		return Outcome{Wrong, r.Drill + " has no entry in cmd/internal/triage/damage.go that says why it must fail"}

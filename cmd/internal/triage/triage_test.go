@@ -81,7 +81,9 @@ func step(index, name string, v lab.Verdict, reason string) change {
 
 func expect(text string, v lab.Verdict) change {
 	return func(r *lab.Report) {
-		r.Expect, r.Verdict = append(r.Expect, lab.ExpectReport{Text: text, Verdict: v}), lab.Worst(r.Verdict, v)
+		e := lab.ExpectReport{Text: text, Verdict: v}
+		e.Measurement.Term = text[:strings.IndexAny(text+" ", ". ")]
+		r.Expect, r.Verdict = append(r.Expect, e), lab.Worst(r.Verdict, v)
 	}
 }
 
