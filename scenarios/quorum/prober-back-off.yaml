@@ -4,9 +4,9 @@ kind: Drill
 name: prober-back-off
 title: Why does monitoring miss a failover?
 why: >
-  These clients write once a second and wait a second after an error, as many libraries do by default. The new leader
-  is elected much faster, so they measure either no outage or just their own backoff. Compare prober-back-off-short,
-  and never quote an outage without its resolution.
+  These probes write once a second, and the clients wait a second after an error, as many libraries do by default. The
+  new leader is elected much faster, so they see no outage, and the report can only give an upper bound. That doesn't
+  prove that there was none: `outage.kill == 0s` would be inconclusive here. Compare prober-back-off-short.
 tags: [quorum, teaching]
 cluster: {members: 3, heartbeat: 10ms, election: 100ms}
 load: {clients: 4, rate: 100/s, min-rate: 10/s, keys: 32, probe: 1s, backoff: 1s, warmup: 1s}
@@ -26,6 +26,6 @@ steps:
     equal: hash
     within: 10s
 expect:
-  - outage.kill == 0s
+  - outage.kill < 4s  # the shortest outage that these probes would report
   - lost == 0
   - linearizable
