@@ -43,7 +43,9 @@ func TestTable(t *testing.T) {
 	because := func(text string) func(*lab.Report) { return func(r *lab.Report) { r.Reason = text } }
 	report("local", "one", lab.Pass)
 	undone := lab.Measurement{Quantity: lab.Quantity{Term: "undone"}}
-	loses := func(r *lab.Report) { r.Expect = []lab.ExpectReport{{Text: "undone == 0", Verdict: lab.Fail, Measurement: undone}} }
+	loses := func(r *lab.Report) {
+		r.Expect = []lab.ExpectReport{{Text: "undone == 0", Verdict: lab.Fail, Measurement: undone}}
+	}
 	isBad := func(r *lab.Report) { r.Tags = []string{"damage"} }
 	report("local", "restore-or-not-bad", lab.Fail, isBad, loses)
 	report("local", "power", lab.Skipped, because("not possible with driver local here: processes have no power"))
