@@ -109,6 +109,13 @@ func (d drill) usesMember(name string) bool {
 	return through == "all" || d.isBalanced() || strings.Contains(through, name)
 }
 
+// hasUnevenClientLinks tells whether a fault gives each connection of a client its own backlog, or its own lost packets.
+func (d drill) hasUnevenClientLinks() bool {
+	return slices.ContainsFunc(d.faults, func(f fault) bool {
+		return f.args["clients"] == "true" && (f.args["rate"] != "" || f.args["loss"] != "")
+	})
+}
+
 func (d drill) hasFault(name string) bool {
 	return slices.ContainsFunc(d.faults, func(f fault) bool { return f.name == name })
 }

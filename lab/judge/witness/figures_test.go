@@ -19,6 +19,8 @@ const (
 	edgeSeconds = 0.1
 	// redialSeconds is by how much two stock clients may differ in when they find a cluster that was down.
 	redialSeconds = 5
+	// unevenSeconds is by how much two connections may differ on a link that is narrow or loses packets.
+	unevenSeconds = 1
 )
 
 // bounds are what the witness saw, widened by the tolerance. The true figure lies between them.
@@ -124,6 +126,9 @@ func (e evidence) findBlur() float64 {
 	stopsAll := func(f fault) bool { return f.name == "rewind" || f.name == "renumber" || f.args["memory"] != "" }
 	if d.isBalanced() && (members == 1 || slices.ContainsFunc(d.faults, stopsAll)) {
 		blur += redialSeconds
+	}
+	if d.hasUnevenClientLinks() {
+		blur += unevenSeconds
 	}
 	return blur
 }

@@ -54,7 +54,7 @@ func observe(t *testing.T, d drill, r *run) evidence {
 	kept := writer.readKeys(t)
 	if !d.hasFault("rewind") {
 		var err error
-		e.history, err = readHistory(ctx, conns[0])
+		e.history, err = readHistory(ctx, c.dialEach(t)[0]) // An older connection may have died unnoticed.
 		must(t, err)
 	}
 	e.stopped = time.Now()

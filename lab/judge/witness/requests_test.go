@@ -62,7 +62,7 @@ func (e evidence) measureLatency(all []request, p period, q float64) bounds {
 	b := bounds{findQuantile(least, lowest, e.countBlurred()).low, findQuantile(most, highest, e.countBlurred()).high}
 
 	mayHaveLostProposal := highest > 0.5 && e.countElections(p).high > 0 && p.name != "before"
-	if mayHaveLostProposal || e.drill.hasLargeValues() {
+	if mayHaveLostProposal || e.drill.hasLargeValues() || e.drill.hasUnevenClientLinks() {
 		b.high = math.Inf(1)
 	}
 	return b
@@ -88,8 +88,7 @@ func (e evidence) measureWatchDelay(p period, q float64) bounds {
 		b.high = max(b.high, e.widenTime(bounds{high: findLongestNear(silences, p)}).high)
 	}
 	b.high += d.getBackoff().Seconds() // The load's watchers pause for that long.
-	// They also get more data, which a narrow link delays.
-	if slices.ContainsFunc(d.faults, func(f fault) bool { return f.args["rate"] != "" && f.args["clients"] == "true" }) {
+	if d.hasUnevenClientLinks() {
 		b.high = math.Inf(1)
 	}
 
@@ -121,7 +120,7 @@ func (e evidence) measureFailures(p period, kinds ...[]request) bounds {
 			b.high = 1
 		}
 	}
-	if b.high >= 1 {
+	if b.high >= 1 || e.drill.hasUnevenClientLinks() {
 		b.high = math.Inf(1)
 	}
 	return bounds{100 * b.low, 100 * b.high}
