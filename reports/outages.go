@@ -194,7 +194,8 @@ func describeTotalOutage(r *lab.Report) string {
 	case 1:
 		return total.Range() + " in total, in one gap"
 	}
-	return fmt.Sprintf("%s in total; the longest of %s was %s", total.Range(), lab.Counted(total.Samples, "gap"), findOutage(r, "write", "", ""))
+	longest := findOutage(r, "write", "", "")
+	return fmt.Sprintf("%s in total; the longest of %s was %s", total.Range(), lab.Counted(total.Samples, "gap"), longest)
 }
 
 // wantedOutage names the step that passed because writes were refused while a

@@ -138,10 +138,13 @@ func TestShortenedRecordGetsNoVerdictAndKeepsItsReports(t *testing.T) {
 			if !c.hasReport {
 				s.write("report.json", nil)
 			}
+			mayBeMissing := map[string]bool{
+				"events.ndjson":  !c.hasReport,
+				"metrics.ndjson": !c.hasReport && !c.isCounted, // Older releases recorded none.
+			}
 			for _, name := range []string{"events.ndjson", history, "metrics.ndjson"} {
 				cuts := listCuts(s.read(name))
-				isOptional := name == "metrics.ndjson" && !c.isCounted // Older releases recorded none.
-				if !c.hasReport && (isOptional || name == "events.ndjson") {
+				if mayBeMissing[name] {
 					delete(cuts, "missing")
 				}
 				for cut, data := range cuts {

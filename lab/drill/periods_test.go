@@ -6,6 +6,7 @@ import (
 	"math/rand/v2"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/etcdrill/etcdrill/lab/drill"
 )
@@ -52,6 +53,23 @@ func TestANameBelongsToOneStep(t *testing.T) {
 		_, err := parse(t, head+"load: {}\nexpect: [latency.p99.x < 1s, failed.before == 0]\nsteps: ["+steps+"]\n", nil)
 		if (err == nil) != (says == "") || !strings.Contains(fmt.Sprint(err), says) {
 			t.Errorf("%s: got %v, want %q", steps, err, says)
+		}
+	}
+}
+
+func TestALimitRelativeToBeforeGetsEnoughWarmUp(t *testing.T) {
+	for text, want := range map[string]time.Duration{
+		"load: {}\nexpect: [latency.p99 < 1s]":                  500 * time.Millisecond,
+		"load: {}\nexpect: [throughput > 0.5x before]":          2 * time.Second,
+		"load: {}\nexpect: [latency.p99.9 < 2x before]":         20 * time.Second,
+		"load: {warmup: 1s}\nexpect: [latency.p99 < 2x before]": time.Second,
+	} {
+		d, err := parse(t, headWithStep+text, nil)
+		if err != nil {
+			t.Fatal(err)
+		}
+		if d.Load.Warmup != want {
+			t.Errorf("%s: %s, want %s", text, d.Load.Warmup, want)
 		}
 	}
 }

@@ -14,7 +14,7 @@ func TestSlow(t *testing.T) {
 			Load:    &lab.LoadSpec{Rate: 200, MinRate: 10, Timeout: time.Second, Backoff: 10 * time.Millisecond, Probe: 10 * time.Millisecond, Warmup: time.Second},
 			Steps:   []lab.Step{{Kind: "repeat", Times: 2, Steps: []lab.Step{{Kind: "check", Within: 5 * time.Second, For: time.Second}}}, {Kind: "do"}},
 		}
-		for _, text := range []string{"outage.first < 5s", "latency.p99 <= 100ms", "lost == 0"} {
+		for _, text := range []string{"outage.first < 5s", "latency.p99 <= 100ms", "lost == 0", "throughput > 50/s", "latency.max < 2x before"} {
 			e, err := ParseExpect(text)
 			if err != nil {
 				t.Fatal(err)
@@ -45,7 +45,7 @@ func TestSlow(t *testing.T) {
 	if s := d.Steps[0]; s.Times != 2 || s.Steps[0].Within != 50*time.Second || s.Steps[0].For != 5*time.Second || d.Steps[1].Within != 0 {
 		t.Errorf("steps %+v", d.Steps)
 	}
-	for i, want := range []string{"outage.first < 50s", "latency.p99 <= 1s", "lost == 0"} {
+	for i, want := range []string{"outage.first < 50s", "latency.p99 <= 1s", "lost == 0", "throughput > 5/s", "latency.max < 2x before"} {
 		e, err := ParseExpect(want)
 		if got := d.Expect[i]; err != nil || got != e {
 			t.Errorf("expectation %+v, want %+v, %v", got, e, err)

@@ -62,9 +62,11 @@ func SlowDown(d *lab.Drill, n int) error {
 		}
 		if s.Question != nil {
 			stretchExpectations(s.Question.Expect, n)
+			lowerRates(s.Question.Expect, n)
 		}
 	}
 	stretchExpectations(d.Expect, n)
+	lowerRates(d.Expect, n)
 	return nil
 }
 
@@ -126,22 +128,30 @@ func findDuration(f Field) *time.Duration {
 	return d
 }
 
-// stretchExpectations makes the times in expectations n times as long, and the rates as much lower.
+// stretchExpectations makes the times in expectations n times as long. A limit such as "2x before" stays.
 func stretchExpectations(all []lab.Expect, n int) {
-	for i, e := range all {
-		term := e.Term
-		if e.Arg != "" {
-			term += "." + e.Arg
-		}
-		switch unit := lab.FindTerm(e.Term).Unit; {
-		case e.Reference != "":
-		case unit == lab.UnitSeconds:
+	for i := range all {
+		if e := &all[i]; lab.FindTerm(e.Term).Unit == lab.UnitSeconds && e.Reference == "" {
 			e.Value *= float64(n)
-			e.Text = fmt.Sprintf("%s %s %s", term, e.Op, time.Duration(e.Value*float64(time.Second)))
-		case unit == lab.UnitPerSecond:
-			e.Value /= float64(n)
-			e.Text = fmt.Sprintf("%s %s %.6g/s", term, e.Op, e.Value)
+			rewriteLimit(e, time.Duration(e.Value*float64(time.Second)).String())
 		}
-		all[i] = e
 	}
+}
+
+// lowerRates divides the rates in expectations by n, as the load's own rate is.
+func lowerRates(all []lab.Expect, n int) {
+	for i := range all {
+		if e := &all[i]; lab.FindTerm(e.Term).Unit == lab.UnitPerSecond && e.Reference == "" {
+			e.Value /= float64(n)
+			rewriteLimit(e, fmt.Sprintf("%.6g/s", e.Value))
+		}
+	}
+}
+
+func rewriteLimit(e *lab.Expect, limit string) {
+	term := e.Term
+	if e.Arg != "" {
+		term += "." + e.Arg
+	}
+	e.Text = fmt.Sprintf("%s %s %s", term, e.Op, limit)
 }

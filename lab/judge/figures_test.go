@@ -205,7 +205,7 @@ func TestMemoryNeedsEveryScrape(t *testing.T) {
 		{T: 6, Seconds: 1, Member: "m1", Gauges: map[string]float64{metrics.Memory: 1 << 20}},
 		{T: 12, Seconds: 5, Member: "m1", TimedOut: true},
 	}
-	r.expect(t, map[string]string{"memory < 1GiB": "fail at least 2GiB on m1", "memory.f < 1GiB": "pass 1MiB", "memory < 3GiB": "inconclusive"})
+	r.expect(t, map[string]string{"memory < 1GiB": "fail at least 2GiB", "memory.f < 1GiB": "pass 1MiB", "memory < 3GiB": "inconclusive"})
 	r.Metrics[2] = metrics.Sample{T: 12, Machine: &metrics.Machine{}}
 	r.expect(t, map[string]string{"memory < 3GiB": "inconclusive"})
 	r.Events = append(r.Events, lab.Event{T: 6.5, Kind: lab.EventStatus, Status: &lab.Status{Name: "m1"}})

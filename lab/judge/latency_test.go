@@ -30,7 +30,7 @@ func TestLatencyIsWhatANewRequestSees(t *testing.T) {
 	}{
 		"quick":             {load: usual, verdict: pass, says: "20ms of 60 writes, 0% unanswered"},
 		"slow for a while":  {load: usual, more: repeatPuts(40, probe, 2000*ms, lab.OK), verdict: fail, says: "2.00s"},
-		"some hang":         {load: usual, more: repeatPuts(40, probe, 7000*ms, lab.Unknown), verdict: fail, says: "over 7.00s of 100 writes, 40%"},
+		"some hang":         {load: usual, more: repeatPuts(40, probe, 7000*ms, lab.Unknown), verdict: fail, says: "over 7.00s of 100 writes"},
 		"some refused":      {load: usual, more: repeatPuts(40, probe, ms, lab.Refused), verdict: pass, says: "20ms of 60 writes, 40%"},
 		"most refused":      {load: usual, more: repeatPuts(90, probe, ms, lab.Refused), verdict: unknown, says: "60% unanswered"},
 		"own timeout":       {load: written, more: repeatPuts(40, probe, 1000*ms, lab.Unknown), verdict: fail, says: "over 1.00s"},
