@@ -6,6 +6,7 @@ import (
 	"maps"
 	"math"
 	"slices"
+	"time"
 
 	"github.com/etcdrill/etcdrill/lab"
 )
@@ -14,7 +15,10 @@ import (
 type tally struct {
 	writes, reads   *LatencyMeter
 	probes, clients lab.RequestCount
-	abandoned       int // Clients gave up on these at their default timeout, so they don't count as failed.
+	abandoned       int       // Clients gave up on these at their default timeout, so they don't count as failed.
+	probeCalls      []float64 // These are the times at which the write probe sent.
+	// clientTime is the time for which the clients' requests stand, and failedTime that of the failed ones.
+	clientTime, failedTime time.Duration
 }
 
 func newTally(d *lab.Drill) *tally {
@@ -27,17 +31,33 @@ func (t *tally) add(r Request) {
 	} else {
 		t.reads.Add(r)
 	}
-	count := &t.probes
+	count, turn := &t.probes, time.Duration(0)
 	if r.Client > 0 {
-		count = &t.clients
+		count, turn = &t.clients, t.writes.findTurn(time.Duration(r.Return-r.Call), r.Outcome)
+	}
+	if r.Client == lab.ClientWriteProbe {
+		t.probeCalls = append(t.probeCalls, seconds(r.Call))
 	}
 	count.Sent++
+	t.clientTime += turn
 	switch {
 	case t.writes.isAbandoned(r):
 		t.abandoned++
 	case r.Outcome != lab.OK:
 		count.Failed++
+		t.failedTime += turn
 	}
+}
+
+// boundClientFailures returns the share of failures that a new request of a client would have met. A client sends nothing
+// while it waits, and more while it is refused, so that lies between the share of their requests and that of their time.
+func (t *tally) boundClientFailures() (low, high float64) {
+	byCount := t.clients.FailedShare()
+	if t.probes.Sent == 0 || t.clientTime == 0 { // Then the clients' own requests are all that there is to count.
+		return byCount, byCount
+	}
+	byTime := float64(t.failedTime) / float64(t.clientTime)
+	return min(byCount, byTime), max(byCount, byTime)
 }
 
 func (t *tally) meter(kind string) *LatencyMeter {
@@ -47,10 +67,10 @@ func (t *tally) meter(kind string) *LatencyMeter {
 	return t.reads
 }
 
-// countRequests prefers the probes, because a client sends nothing while it waits, and more while it is refused.
-// But only the clients have the drill's timeout and size of values, so they count if they fared much worse.
+// countRequests prefers the probes. But only the clients have the drill's size of values, so they count if they fared much worse.
 func (t *tally) countRequests() lab.RequestCount {
-	areClientsWorse := t.clients.FailedShare() > 2*t.probes.FailedShare()
+	ofClients, _ := t.boundClientFailures()
+	areClientsWorse := ofClients > 2*t.probes.FailedShare()
 	areTelling := t.clients.Sent >= lab.FewestSamples || t.probes.Failed == 0
 	if t.probes.Sent == 0 || areClientsWorse && areTelling {
 		return t.clients

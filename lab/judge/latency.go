@@ -27,6 +27,7 @@ type LatencyMeter struct {
 type requestTimes struct {
 	latencies
 	count      int
+	failed     int // It leaves out the abandoned ones.
 	unanswered float64
 	abandoned  float64 // This is the part of unanswered that the clients' default timeout has ended.
 }
@@ -89,6 +90,8 @@ func (m *LatencyMeter) Add(r Request) {
 	to.unanswered += float64(sample.weight)
 	if m.isAbandoned(r) {
 		to.abandoned += float64(sample.weight)
+	} else {
+		to.failed++
 	}
 }
 
@@ -109,14 +112,13 @@ func microseconds(d time.Duration) uint32 {
 
 // Summary has the figures of the acknowledged requests so far. It is zero without any.
 func (m *LatencyMeter) Summary() lab.Latency {
-	_, unanswered := m.boundUnanswered()
 	return lab.Latency{
 		Count:      m.count(),
 		P50:        m.quantile(0.5),
 		P95:        m.quantile(0.95),
 		P99:        m.quantile(0.99),
 		Max:        m.quantile(1),
-		Unanswered: unanswered,
+		Unanswered: m.unansweredShare(),
 	}
 }
 
@@ -134,13 +136,26 @@ func (m *LatencyMeter) quantile(q float64) float64 {
 	return max(m.probes.ofAcked(q), m.clients.ofAcked(q))
 }
 
-func (m *LatencyMeter) boundUnanswered() (low, high float64) {
-	for _, r := range []*requestTimes{&m.probes, &m.clients} {
-		all := max(1, r.acked.weight+r.unanswered)
-		low = max(low, (r.unanswered-r.abandoned)/all)
-		high = max(high, r.unanswered/all)
+func (r *requestTimes) shareOf(weight float64) float64 {
+	return weight / max(1, r.acked.weight+r.unanswered)
+}
+
+// unansweredShare is the share of the time for which the latencies say nothing.
+func (m *LatencyMeter) unansweredShare() float64 {
+	return max(m.probes.shareOf(m.probes.unanswered), m.clients.shareOf(m.clients.unanswered))
+}
+
+// boundUnanswered allows for the clients' share by their requests and by their time, as tally.boundClientFailures does.
+func (m *LatencyMeter) boundUnanswered() shareRange {
+	clients := &m.clients
+	ofProbes := m.probes.shareOf(m.probes.unanswered)
+	byCount := float64(clients.failed) / float64(max(1, clients.count))
+	byTime := clients.shareOf(clients.unanswered - clients.abandoned)
+	share := shareRange{low: max(ofProbes, min(byCount, byTime)), high: max(m.unansweredShare(), byCount), doubt: clientsSendUnevenly}
+	if clients.abandoned > 0 {
+		share.doubt = clientsGaveUp
 	}
-	return low, high
+	return share
 }
 
 // summarizeLatencies returns the figures of the whole run. It leaves out a kind of which no request was acknowledged.
@@ -159,7 +174,7 @@ func (c *evaluation) measureLatency(kind string) meter {
 	return func(q lab.Quantity, p period) lab.Measurement {
 		requests := c.tallyAll(p).meter(kind)
 		m := boundQuantile(q.Quantile(), &requests.probes.latencies, &requests.clients.latencies)
-		_, unanswered := requests.boundUnanswered()
+		unanswered := requests.unansweredShare()
 		switch {
 		case m.Samples == 0 && p.name == "":
 			return notMeasured("no %s was acknowledged", kind)
@@ -178,11 +193,12 @@ func (c *evaluation) measureLatency(kind string) meter {
 
 func (c *evaluation) measureUnanswered(kind string) meter {
 	return func(_ lab.Quantity, p period) lab.Measurement {
-		requests := c.tallyAll(p).meter(kind)
+		all := c.tallyAll(p)
+		requests := all.meter(kind)
 		count := requests.probes.count + requests.clients.count
-		low, high := requests.boundUnanswered()
-		m := boundShare(low, high, count)
-		m.Text = fmt.Sprintf("%s of %s", describeShare(low, high), lab.Counted(count, kind))
+		share := c.allowForStalls(requests.boundUnanswered(), all, p)
+		m := boundShare(share, count)
+		m.Text = fmt.Sprintf("%s of %s", share, lab.Counted(count, kind))
 		return m
 	}
 }

@@ -76,7 +76,7 @@ func (c *evaluation) boundOutage(l lab.OutageLength, kind string, gaps int) lab.
 	m := lab.Measurement{AtMost: l.AtMost, Resolution: c.story.usualResolution()}
 	m.AtLeast = max(l.AtLeast-float64(gaps)*c.findUnobserved(kind), min(l.AtLeast, instant))
 	if l.AtMost != nil && gapPlain*c.story.resolution().Seconds() > m.Resolution {
-		m.Doubt = "lower `probe` and `backoff` in `load` to measure more finely"
+		m.Doubt = "lower `probe` in `load` to measure more finely"
 	}
 	return m
 }

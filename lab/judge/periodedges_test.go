@@ -192,6 +192,8 @@ func TestCoarseProbesWidenTheRange(t *testing.T) {
 	r := newProbedRun([]during{{2000, 5000}, {7000, 9000}}, breakage{"f", during{2000, 10_000}})
 	load := r.Events[0].Run.Drill.Load
 	load.Backoff = 5 * time.Second
+	r.expect(t, map[string]string{"outage == 0s": "fail 3.00s", "total-outage < 4s": "fail 5.00s"}) // Probes don't back off.
+	load.Probe = 5 * time.Second
 	r.expect(t, map[string]string{
 		"outage == 0s": "inconclusive under 3.0", "outage.f <= 0s": "inconclusive", "outage > 0s": "inconclusive", "outage < 4s": "pass",
 		"total-outage < 4s": "inconclusive", "total-outage < 6s": "pass", "rto < 6s": "inconclusive", "rto < 8s": "pass",
@@ -203,7 +205,7 @@ func TestCoarseProbesWidenTheRange(t *testing.T) {
 	r.expect(t, map[string]string{"outage < 2800ms": "inconclusive 2.60s to 3.00s", "outage > 2800ms": "inconclusive", "outage < 2s": "fail"})
 
 	r = newProbedRun(nil)
-	r.Events[0].Run.Drill.Load.Backoff = 5 * time.Second
+	r.Events[0].Run.Drill.Load.Probe = 5 * time.Second
 	r.expect(t, map[string]string{"outage == 0s": "pass", "total-outage == 0s": "pass", "outage > 0s": "fail"})
 }
 
@@ -266,4 +268,26 @@ func TestANewLeaderCountsOnlyIfWritesCameBackUnderIt(t *testing.T) {
 	r.add(lab.Event{T: 2.5, Kind: lab.EventStatus, Status: &lab.Status{Name: "m2"}})
 	r.addLeader(5.9, "m3", 4)
 	r.expect(t, map[string]string{"new-leader.f < 1s": "fail 3.90s", "new-leader < 4s": "pass", "new-leader.calm < 1s": "error no new leader"})
+}
+
+func TestTheClientsShareOfFailuresAllowsForTheirUnevenPace(t *testing.T) {
+	r := newProbedRun([]during{{0, 2010}})
+	r.Events[0].Run.Drill.Load.Size = 1 << 20
+	const client, ms = 1, time.Millisecond
+	probes := r.ops
+	r.ops = slices.Concat(probes, repeatPuts(200, client, 0, lab.Refused), repeatPuts(100, client, 100*ms, lab.OK))
+	r.expect(t, map[string]string{"failed < 20%": "pass 16.7% (200 of 1,200 requests)", "unanswered < 20%": "inconclusive 16.7% to 66.7%"})
+	r.ops = slices.Concat(probes, repeatPuts(1, client, 7000*ms, lab.Unknown), repeatPuts(99, client, 30*ms, lab.OK))
+	r.expect(t, map[string]string{"failed < 20%": "pass", "unanswered < 20%": "inconclusive 16.7% to 70"})
+	r.ops = slices.Concat(probes, repeatPuts(900, client, 0, lab.Refused), repeatPuts(100, client, 30*ms, lab.OK))
+	r.expect(t, map[string]string{"failed < 20%": "fail 75% to 90% (900 of 1,000 client requests)"})
+}
+
+func TestATimeWithoutProbesWidensTheShareOfFailures(t *testing.T) {
+	r := newProbedRun(nil, breakage{"f", during{2000, 4000}}, breakage{"f", during{8000, 10_000}})
+	r.expect(t, map[string]string{"failed.f < 1%": "pass"})
+	r.ops = slices.Delete(r.ops, 250, 350)
+	r.expect(t, map[string]string{
+		"failed.f < 1%": "inconclusive 0% to 25", "failed.f == 0": "inconclusive", "unanswered.f < 1%": "inconclusive", "failed.f < 30%": "pass",
+	})
 }

@@ -2,47 +2,93 @@ package judge
 
 import (
 	"fmt"
+	"slices"
 
 	"github.com/etcdrill/etcdrill/lab"
 )
 
-// boundShare allows for the shares that so many samples can't show. high includes the requests that the clients abandoned.
-func boundShare(low, high float64, samples int) lab.Measurement {
-	m := lab.Measurement{AtLeast: low, AtMost: &high, Samples: samples, Resolution: 1.0 / lab.FewestSamples}
+// shareRange is a share of requests that is known only within bounds.
+type shareRange struct {
+	low, high float64
+	doubt     string // It says why they differ.
+}
+
+const (
+	clientsGaveUp       = "the clients gave up at their default timeout. Set `timeout` in `load`"
+	clientsSendUnevenly = "clients send fewer requests while they wait, and more while they are refused"
+)
+
+func (s shareRange) String() string {
+	low, high := fmt.Sprintf("%.3g%%", 100*s.low), fmt.Sprintf("%.3g%%", 100*s.high)
+	if low == high {
+		return low
+	}
+	return low + " to " + high
+}
+
+// boundShare allows for the shares that so many samples can't show.
+func boundShare(share shareRange, samples int) lab.Measurement {
+	m := lab.Measurement{AtLeast: share.low, AtMost: &share.high, Samples: samples}
 	switch {
 	case samples < lab.FewestSamples:
-		m.AtLeast, m.AtMost = low*float64(samples)/lab.FewestSamples, nil
+		m.AtLeast, m.AtMost = share.low*float64(samples)/lab.FewestSamples, nil
 		m.Doubt = fmt.Sprintf("it takes %d to tell. %s", lab.FewestSamples, adviseMoreSamples)
 		if samples > 0 {
-			m.Estimate = &low
+			m.Estimate = &share.low
 		}
-	case high > low:
-		m.Resolution = 0
-		m.Doubt = "the clients gave up at their default timeout. Set `timeout` in `load`"
-	case high == 0: // The next request might have failed.
-		m.AtMost = new(1 / float64(samples+1))
+	case share.high > share.low:
+		m.Doubt = share.doubt
+	case share.high == 0: // The next request might have failed.
+		m.AtMost, m.Resolution = new(1/float64(samples+1)), 1.0/lab.FewestSamples
 		m.Doubt = fmt.Sprintf("it takes more requests to tell a share below %.3g%%. %s", 100**m.AtMost, adviseMoreSamples)
 	}
 	return m
 }
 
-func describeShare(low, high float64) string {
-	if high > low {
-		return fmt.Sprintf("%.3g%% to %.3g%%", 100*low, 100*high)
-	}
-	return fmt.Sprintf("%.3g%%", 100*low)
-}
-
 func (c *evaluation) measureFailures(_ lab.Quantity, p period) lab.Measurement {
 	all := c.tallyAll(p)
 	count := all.countRequests()
-	low, high := count.FailedShare(), count.FailedShare()
-	if all.abandoned > 0 && all.writes.load.ClientsMeasureLatency() { // The probes don't show what these would have come to.
-		high = max(high, float64(all.clients.Failed+all.abandoned)/float64(all.clients.Sent))
+	share := shareRange{low: count.FailedShare(), high: count.FailedShare()}
+	if count.OfClients {
+		share.low, share.high = all.boundClientFailures()
+		share.doubt = clientsSendUnevenly
 	}
-	m := boundShare(low, high, count.Sent)
-	m.Text = fmt.Sprintf("%s (%s)", describeShare(low, high), describeCount(count))
+	if all.abandoned > 0 && all.writes.load.ClientsMeasureLatency() { // The probes don't show what these would have come to.
+		share.high = max(share.high, float64(all.clients.Failed+all.abandoned)/float64(all.clients.Sent))
+		share.doubt = clientsGaveUp
+	}
+	share = c.allowForStalls(share, all, p)
+	m := boundShare(share, count.Sent)
+	m.Text = fmt.Sprintf("%s (%s)", share, describeCount(count))
 	return m
+}
+
+// allowForStalls widens a share by the time in which etcdrill did not run, and so sent no probes. Shorter delays, and a
+// twentieth of the period, only thin out the sample.
+func (c *evaluation) allowForStalls(share shareRange, all *tally, p period) shareRange {
+	calls := all.probeCalls
+	slices.Sort(calls)
+	var stalled, probed float64
+	interval := all.writes.load.Probe.Seconds()
+	for i := 1; i < len(calls); i++ {
+		gap := calls[i] - calls[i-1]
+		if !p.contains(calls[i] - gap/2) { // It lies between two rounds.
+			continue
+		}
+		probed += gap
+		if gap > 2*interval+c.story.usualResolution() {
+			stalled += gap - interval
+		}
+	}
+	if stalled <= probed/20 {
+		return share
+	}
+	unobserved := stalled / probed
+	return shareRange{
+		low:   share.low * (1 - unobserved),
+		high:  share.high*(1-unobserved) + unobserved,
+		doubt: "this machine held up the probes for " + lab.FormatSeconds(stalled, ""),
+	}
 }
 
 // measureThroughput counts the clients' writes by the time of their acknowledgement, while the clients were at work.

@@ -275,13 +275,13 @@ func (s *story) load() *lab.LoadSpec {
 }
 
 // resolution is how finely outages are measured: the interval of the probes and the
-// pause before a client asks again.
+// pause before a client asks again. Probes don't wait for a long backoff, so that counts for one interval at most.
 func (s *story) resolution() time.Duration {
 	l := s.load()
 	if l == nil {
 		return 20 * time.Millisecond
 	}
-	return l.Probe + l.Backoff
+	return l.Probe + min(l.Backoff, max(l.Probe, s.run.Drill.Cluster.Long(10*time.Millisecond)))
 }
 
 // firstBreak is when the first fault was injected.

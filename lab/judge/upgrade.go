@@ -123,7 +123,7 @@ func (u *upgrade) addFigures(p lab.Period, f lab.Figures, round int) {
 	u.addLatency("", p.Name, round, f.Writes, "p50", "p99")
 	u.addLatency("read-", p.Name, round, f.Reads, "p50", "p99")
 	share := f.Requests.FailedShare()
-	u.add(lab.Quantity{Term: "failed", Period: p.Name}, round, boundShare(share, share, f.Requests.Sent))
+	u.add(lab.Quantity{Term: "failed", Period: p.Name}, round, boundShare(shareRange{low: share, high: share}, f.Requests.Sent))
 	if f.Elections != nil {
 		u.add(lab.Quantity{Term: "elections", Period: p.Name}, round, boundElections(*f.Elections))
 	}
