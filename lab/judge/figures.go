@@ -15,8 +15,8 @@ import (
 type tally struct {
 	writes, reads   *LatencyMeter
 	probes, clients lab.RequestCount
-	abandoned       int       // Clients gave up on these at their default timeout, so they don't count as failed.
-	probeCalls      []float64 // These are the times at which the write probe sent.
+	abandoned       int         // Clients gave up on these at their default timeout, so they don't count as failed.
+	probeCalls      []probeCall // These are those of the write probe.
 	// clientTime is the time for which the clients' requests stand, and failedTime that of the failed ones.
 	clientTime, failedTime time.Duration
 }
@@ -36,7 +36,7 @@ func (t *tally) add(r Request) {
 		count, turn = &t.clients, t.writes.findTurn(time.Duration(r.Return-r.Call), r.Outcome)
 	}
 	if r.Client == lab.ClientWriteProbe {
-		t.probeCalls = append(t.probeCalls, seconds(r.Call))
+		t.probeCalls = append(t.probeCalls, probeCall{at: seconds(r.Call), hasFailed: r.Outcome != lab.OK})
 	}
 	count.Sent++
 	t.clientTime += turn

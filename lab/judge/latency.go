@@ -196,7 +196,7 @@ func (c *evaluation) measureUnanswered(kind string) meter {
 		all := c.tallyAll(p)
 		requests := all.meter(kind)
 		count := requests.probes.count + requests.clients.count
-		share := c.allowForStalls(requests.boundUnanswered(), all, p)
+		share := c.allowForSkippedProbes(requests.boundUnanswered(), all, p)
 		m := boundShare(share, count)
 		m.Text = fmt.Sprintf("%s of %s", share, lab.Counted(count, kind))
 		return m

@@ -290,4 +290,8 @@ func TestATimeWithoutProbesWidensTheShareOfFailures(t *testing.T) {
 	r.expect(t, map[string]string{
 		"failed.f < 1%": "inconclusive 0% to 25", "failed.f == 0": "inconclusive", "unanswered.f < 1%": "inconclusive", "failed.f < 30%": "pass",
 	})
+
+	r = newProbedRun([]during{{3000, 9000}})
+	r.ops = slices.DeleteFunc(r.ops, func(o lab.Op) bool { return o.Outcome != lab.OK && o.Call%3e7 != 0 })
+	r.expect(t, map[string]string{"failed < 30%": "inconclusive 24.9% to 49", "failed < 55%": "pass"})
 }

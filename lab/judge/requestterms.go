@@ -1,7 +1,9 @@
 package judge
 
 import (
+	"cmp"
 	"fmt"
+	"math"
 	"slices"
 
 	"github.com/etcdrill/etcdrill/lab"
@@ -57,38 +59,67 @@ func (c *evaluation) measureFailures(_ lab.Quantity, p period) lab.Measurement {
 		share.high = max(share.high, float64(all.clients.Failed+all.abandoned)/float64(all.clients.Sent))
 		share.doubt = clientsGaveUp
 	}
-	share = c.allowForStalls(share, all, p)
+	share = c.allowForSkippedProbes(share, all, p)
 	m := boundShare(share, count.Sent)
 	m.Text = fmt.Sprintf("%s (%s)", share, describeCount(count))
 	return m
 }
 
-// allowForStalls widens a share by the time in which etcdrill did not run, and so sent no probes. Shorter delays, and a
-// twentieth of the period, only thin out the sample.
-func (c *evaluation) allowForStalls(share shareRange, all *tally, p period) shareRange {
-	calls := all.probeCalls
-	slices.Sort(calls)
-	var stalled, probed float64
-	interval := all.writes.load.Probe.Seconds()
+type probeCall struct {
+	at        float64
+	hasFailed bool
+}
+
+// probeTimes divides the time of a period, in seconds, by what the write probe that began each moment came to.
+type probeTimes struct {
+	all, failed        float64
+	stalled            float64 // etcdrill did not run then, so no probe stands for it.
+	calls, failedCalls int
+}
+
+func (c *evaluation) sumProbeTimes(calls []probeCall, p period) (times probeTimes) {
+	slices.SortFunc(calls, func(a, b probeCall) int { return cmp.Compare(a.at, b.at) })
+	interval := c.story.load().Probe.Seconds()
+	longestDelay := 2*interval + c.story.usualResolution()
 	for i := 1; i < len(calls); i++ {
-		gap := calls[i] - calls[i-1]
-		if !p.contains(calls[i] - gap/2) { // It lies between two rounds.
+		gap := calls[i].at - calls[i-1].at
+		if !p.contains(calls[i].at - gap/2) { // It lies between two rounds.
 			continue
 		}
-		probed += gap
-		if gap > 2*interval+c.story.usualResolution() {
-			stalled += gap - interval
+		times.all += gap
+		times.calls++
+		if gap > longestDelay {
+			times.stalled += gap - interval
+			gap = interval
+		}
+		if calls[i-1].hasFailed {
+			times.failed += gap
+			times.failedCalls++
 		}
 	}
-	if stalled <= probed/20 {
+	return times
+}
+
+// allowForSkippedProbes widens a share by what a busy machine has kept the probes from seeing. They may have been rarer
+// while requests failed, or absent for a while. Less than a twentieth of the period is the usual scatter of a sample.
+func (c *evaluation) allowForSkippedProbes(share shareRange, all *tally, p period) shareRange {
+	if c.story.load() == nil {
 		return share
 	}
-	unobserved := stalled / probed
-	return shareRange{
-		low:   share.low * (1 - unobserved),
-		high:  share.high*(1-unobserved) + unobserved,
-		doubt: "this machine held up the probes for " + lab.FormatSeconds(stalled, ""),
+	times := c.sumProbeTimes(all.probeCalls, p)
+	if times.all == 0 {
+		return share
 	}
+	const usualScatter = 0.05
+	const doubt = "this machine was too busy to send all probes"
+	bias := times.failed/(times.all-times.stalled) - float64(times.failedCalls)/float64(times.calls)
+	if math.Abs(bias) > usualScatter {
+		share = shareRange{low: max(0, share.low+min(0, bias)), high: min(1, share.high+max(0, bias)), doubt: doubt}
+	}
+	if unseen := times.stalled / times.all; unseen > usualScatter {
+		share = shareRange{low: share.low * (1 - unseen), high: share.high*(1-unseen) + unseen, doubt: doubt}
+	}
+	return share
 }
 
 // measureThroughput counts the clients' writes by the time of their acknowledgement, while the clients were at work.
