@@ -47,7 +47,7 @@ func listDamage() map[string]damage {
 		"corrupt-alarm-bad":                  {step: "9", name: "value", says: flipped},
 		"corrupt-alarm-without-damage-bad":   {step: "5", name: "writes", says: "etcdserver: corrupt cluster", race: true},
 		"deleted-keys-bad":                   {step: "8", name: "value", says: `got "blue"`},
-		"different-bumps-bad":                {step: "8", name: "revision", says: "revision of m2"},
+		"different-bumps-bad":                {step: "8", name: "revision", says: "as m2, got"},
 		"force-flag-left-behind-bad":         {step: "10", name: "members", says: "want 2, got 1"},
 		"force-new-cluster-loses-bad":        {step: "6", name: "value", says: missing, race: true},
 		"grow-wrong-url-voter-bad":           {step: "7", name: "writes", says: refused},
