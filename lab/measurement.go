@@ -223,6 +223,10 @@ func (e Expect) Judge(m, reference Measurement) Verdict {
 		return Error
 	}
 	low, high := m.Bounds()
+	areBothNone := e.Reference != "" && reference.IsNone() && m.IsNone()
+	if areBothNone && (e.Op == "<=" || e.Op == ">=") {
+		return Pass
+	}
 	if limitHigh == 0 && m.IsNone() {
 		high = 0
 	}

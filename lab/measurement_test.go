@@ -13,6 +13,7 @@ func TestALimitPassesOnlyIfTheWholeRangeMeetsIt(t *testing.T) {
 	open := lab.Measurement{AtLeast: 1}
 	unknown := lab.Measurement{Unknown: "no load"}
 	twice := lab.Expect{Op: "<", Factor: 2, Reference: "before"}
+	noMore := lab.Expect{Op: "<=", Factor: 1, Reference: "before"}
 	for name, c := range map[string]struct {
 		limit               lab.Expect
 		measured, reference lab.Measurement
@@ -38,6 +39,8 @@ func TestALimitPassesOnlyIfTheWholeRangeMeetsIt(t *testing.T) {
 		"below twice the lowest":  {limit: twice, measured: between(1, 3), reference: between(2, 4), want: lab.Pass},
 		"below twice the highest": {limit: twice, measured: between(5, 5), reference: between(2, 4), want: lab.Inconclusive},
 		"above that":              {limit: twice, measured: between(8, 9), reference: between(2, 4), want: lab.Fail},
+		"none in both":            {limit: noMore, measured: between(0, 0.05), reference: between(0, 0.02), want: lab.Pass},
+		"none is not less":        {limit: twice, measured: between(0, 0.05), reference: between(0, 0.02), want: lab.Inconclusive},
 		"no reference":            {limit: twice, measured: between(0, 0), reference: unknown, want: lab.Error},
 	} {
 		if got := c.limit.Judge(c.measured, c.reference); got != c.want {

@@ -211,6 +211,8 @@ type ExpectReport struct {
 	// Op and Limit are the comparison, in the unit of the measurement. A guarantee has neither.
 	Op    string  `json:"op,omitempty"`
 	Limit float64 `json:"limit,omitempty"`
+	// RelativeLimit is a limit such as "2x before". Limit is then the least that it comes to.
+	RelativeLimit string `json:"relative_limit,omitempty"`
 
 	Overload    string       `json:"overload,omitempty"`    // It is as in Figures, for a term that depends on speed.
 	Explanation *Explanation `json:"explanation,omitempty"` // Only a failed expectation has one.

@@ -101,25 +101,26 @@ func FindTerm(name string) Term {
 // A new term is an entry here, and a function in the judge's meters.go.
 func ListTerms() []Term {
 	const during = "; with .NAME, during that fault or step"
+	const ofNewest = "; with .NAME, during that step, or while that fault was the newest active one"
 	return []Term{{
 		Name: "outage", Title: "Longest time without writes", PeriodTitle: "No writes",
-		Doc:  "longest time without an accepted write" + during + "; outage.PROBE means probe-outage.PROBE",
+		Doc:  "longest time without an accepted write" + ofNewest + "; outage.PROBE means probe-outage.PROBE",
 		Unit: UnitSeconds, Source: FromProbes, Topic: AboutSpeed, Grows: true,
 	}, {
 		Name: "total-outage", Title: "Total time without writes", PeriodTitle: "Total time without writes",
-		Doc:  "sum of all times without an accepted write" + during,
+		Doc:  "sum of all times without an accepted write" + ofNewest,
 		Unit: UnitSeconds, Source: FromProbes, Topic: AboutSpeed, Grows: true,
 	}, {
 		Name: "read-outage", Title: "Longest time without reads", PeriodTitle: "No reads",
-		Doc:  "longest time without an answered linearizable read" + during,
+		Doc:  "longest time without an answered linearizable read" + ofNewest,
 		Unit: UnitSeconds, Source: FromProbes, Topic: AboutSpeed, Grows: true,
 	}, {
 		Name: "etcd-outage", Title: "Longest time without etcd writes", PeriodTitle: "No etcd writes",
-		Doc:  "etcd's own outage, if the load uses Kubernetes" + during,
+		Doc:  "etcd's own outage, if the load uses Kubernetes" + ofNewest,
 		Unit: UnitSeconds, Source: FromEtcdProbes, Topic: AboutSpeed, Grows: true,
 	}, {
 		Name: "etcd-read-outage", Title: "Longest time without etcd reads", PeriodTitle: "No etcd reads",
-		Doc:  "etcd's own read-outage, if the load uses Kubernetes" + during,
+		Doc:  "etcd's own read-outage, if the load uses Kubernetes" + ofNewest,
 		Unit: UnitSeconds, Source: FromEtcdProbes, Topic: AboutSpeed, Grows: true,
 	}, {
 		Name: "new-leader", Title: "Time to a new leader", PeriodTitle: "Time to a new leader",

@@ -63,7 +63,7 @@ func newFaultOutage(r *lab.Report, period, what, of string) faultOutage {
 	limited := lab.Quantity{Term: nameOutageTerm("write", of), Period: period}
 	for _, e := range r.Expect {
 		if e.Measurement.Quantity == limited && (e.Op == "<" || e.Op == "<=") {
-			row.Limit, row.limit = formatLimit(e.Limit), e.Limit
+			row.Limit, row.limit = cmp.Or(oneLine(e.RelativeLimit), formatLimit(e.Limit)), e.Limit
 		}
 	}
 	return row

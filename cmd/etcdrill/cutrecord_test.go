@@ -166,6 +166,33 @@ func TestCountedRecordNoticesOneMissingLine(t *testing.T) {
 		s.wantRefused(name, "without its first line", rest)
 		s.wantRefused(name, "without its last line", dropLastLine(s.read(name)))
 	}
+	for _, name := range []string{"history.jsonl", "metrics.ndjson"} {
+		s.wantRefused(name, "twice", bytes.Repeat(s.read(name), 2))
+	}
+}
+
+func TestSummaryNoticesARecordThatIsNotWhole(t *testing.T) {
+	s := unpackRun(t)
+	s.countLines()
+	summarize := func() string {
+		var said strings.Builder
+		root.Run([]string{"report", filepath.Dir(s.dir), "--out", t.TempDir()}, &said, &said)
+		return strings.Join(strings.Fields(said.String()), " ")
+	}
+	const doubt = "can't be confirmed"
+	if said := summarize(); strings.Contains(said, doubt) {
+		t.Errorf("the whole record: %s", said)
+	}
+	for _, name := range []string{"events.ndjson", "history.jsonl", "metrics.ndjson"} {
+		whole := s.read(name)
+		for cut, data := range listCuts(whole) {
+			s.write(name, data)
+			if said := summarize(); !strings.Contains(said, doubt) {
+				t.Errorf("%s, %s: %s", name, cut, said)
+			}
+		}
+		s.write(name, whole)
+	}
 }
 
 func TestShortenedLogKeepsTheVerdictAndTheReports(t *testing.T) {

@@ -20,7 +20,10 @@ func (c *evaluation) checkExpectation(e lab.Expect) lab.ExpectReport {
 	var reference lab.Measurement
 	if e.Reference != "" {
 		reference = c.measure(findReference(m.Quantity, e))
-		rep.Limit = e.Factor * reference.AtLeast
+		rep.Limit, rep.RelativeLimit = e.Factor*reference.AtLeast, fmt.Sprintf("%gx %s", e.Factor, e.Reference)
+		if m.IsNone() && reference.IsNone() {
+			m.Doubt, reference.Doubt = "", "neither period has any, so only <= and >= can tell"
+		}
 	}
 	rep.Verdict = e.Judge(m, reference)
 	rep.Measured = describeMeasurement(m, rep.Verdict)

@@ -145,6 +145,11 @@ func (m *LatencyMeter) unansweredShare() float64 {
 	return max(m.probes.shareOf(m.probes.unanswered), m.clients.shareOf(m.clients.unanswered))
 }
 
+// areClientsWorse tells whether both kinds of senders measure, and an unanswered share is that of the clients.
+func (m *LatencyMeter) areClientsWorse(share float64) bool {
+	return m.probes.count > 0 && share > m.probes.shareOf(m.probes.unanswered)
+}
+
 // boundUnanswered allows for the clients' share by their requests and by their time, as tally.boundClientFailures does.
 func (m *LatencyMeter) boundUnanswered() shareRange {
 	clients := &m.clients
@@ -187,6 +192,9 @@ func (c *evaluation) measureLatency(kind string) meter {
 			m.Estimate, m.AtMost, m.Doubt = new(m.AtLeast), nil, "most requests failed"
 		}
 		m.Text = fmt.Sprintf("%s of %s, %s unanswered", describeQuantile(m), lab.Counted(m.Samples, kind), lab.FormatShare(unanswered))
+		if requests.areClientsWorse(unanswered) {
+			m.Text += " for the clients"
+		}
 		return m
 	}
 }
@@ -199,6 +207,9 @@ func (c *evaluation) measureUnanswered(kind string) meter {
 		share := c.allowForSkippedProbes(requests.boundUnanswered(), all, p)
 		m := boundShare(share, count)
 		m.Text = fmt.Sprintf("%s of %s", share, lab.Counted(count, kind))
+		if requests.areClientsWorse(requests.boundUnanswered().high) {
+			m.Text = fmt.Sprintf("%s of %s", share, lab.Counted(requests.clients.count, "client "+kind))
+		}
 		return m
 	}
 }

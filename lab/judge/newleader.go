@@ -62,14 +62,29 @@ func (c *evaluation) findNewLeader(round period) (took float64, isElected bool) 
 func (c *evaluation) findElectionSpan(round period) lab.Span {
 	span := round.spans[0]
 	if round.kind != lab.PeriodFault {
+		span.End = max(span.End, min(c.findSuccession(span), c.story.findNextChange(span.End)))
 		return span
 	}
 	span.End = c.findWritable(span.End + aftermath)
+	span.End = c.findSuccession(span)
 	faults := c.story.faults
 	if i := slices.IndexFunc(faults, func(f lab.FaultReport) bool { return f.Start > span.Start+aftermath }); i >= 0 {
 		span.End = min(span.End, faults[i].Start)
 	}
 	return span
+}
+
+// findSuccession returns the end of a time, or the next election if a leader was lost in it and had no successor by then.
+func (c *evaluation) findSuccession(span lab.Span) float64 {
+	leaders := c.story.roles.Leaders
+	next := slices.IndexFunc(leaders, func(l Leadership) bool { return l.T > span.End })
+	if next < 1 {
+		return span.End
+	}
+	if lost := c.findEndOfOffice(leaders[next-1:]); lost >= span.Start && lost <= span.End {
+		return leaders[next].T
+	}
+	return span.End
 }
 
 // hasLostLeader tells whether the leader at the start of a time had stopped leading before its end.

@@ -141,12 +141,16 @@ func (h *history) sentIn(p period) iter.Seq2[int32, Request] {
 }
 
 // listElections returns the leaders that were elected in a period. Those right after a fault count for it,
-// because a member that comes back may cause an election.
+// because a member that comes back may cause an election. So does the successor of a leader that was lost in the period.
 func (c *evaluation) listElections(p period) (elected []Leadership) {
 	leaders := c.story.roles.Leaders
 	for _, span := range p.spans {
+		nextChange := c.story.findNextChange(span.End)
 		if p.kind == lab.PeriodFault {
-			span.End = min(c.findWritable(span.End+aftermath), c.story.findNextChange(span.End))
+			span.End = min(c.findWritable(span.End+aftermath), nextChange)
+		}
+		if p.kind != lab.PeriodBefore {
+			span.End = max(span.End, min(c.findSuccession(span), nextChange))
 		}
 		for _, l := range leaders[min(1, len(leaders)):] {
 			if l.T >= span.Start && l.T <= span.End {

@@ -276,7 +276,7 @@ func TestTheClientsShareOfFailuresAllowsForTheirUnevenPace(t *testing.T) {
 	const client, ms = 1, time.Millisecond
 	probes := r.ops
 	r.ops = slices.Concat(probes, repeatPuts(200, client, 0, lab.Refused), repeatPuts(100, client, 100*ms, lab.OK))
-	r.expect(t, map[string]string{"failed < 20%": "pass 16.7% (200 of 1,200 requests)", "unanswered < 20%": "inconclusive 16.7% to 66.7%"})
+	r.expect(t, map[string]string{"failed < 20%": "pass 16.7% (200 of 1,200 requests)", "unanswered < 20%": "inconclusive 16.7% to 66.7% of 300 client"})
 	r.ops = slices.Concat(probes, repeatPuts(1, client, 7000*ms, lab.Unknown), repeatPuts(99, client, 30*ms, lab.OK))
 	r.expect(t, map[string]string{"failed < 20%": "pass", "unanswered < 20%": "inconclusive 16.7% to 70"})
 	r.ops = slices.Concat(probes, repeatPuts(900, client, 0, lab.Refused), repeatPuts(100, client, 30*ms, lab.OK))
@@ -294,4 +294,17 @@ func TestATimeWithoutProbesWidensTheShareOfFailures(t *testing.T) {
 	r = newProbedRun([]during{{3000, 9000}})
 	r.ops = slices.DeleteFunc(r.ops, func(o lab.Op) bool { return o.Outcome != lab.OK && o.Call%3e7 != 0 })
 	r.expect(t, map[string]string{"failed < 30%": "inconclusive 24.9% to 49", "failed < 55%": "pass"})
+}
+
+func TestAnElectionCountsForTheFaultThatCostTheLeader(t *testing.T) {
+	run := func(lostAt float64) *probedRun {
+		r := newProbedRun(nil, breakage{"f", during{2000, 2200}})
+		r.ops = nil
+		r.addLeader(0, "m1", 2)
+		r.add(lab.Event{T: lostAt, Kind: lab.EventStatus, Status: &lab.Status{Name: "m1"}})
+		r.addLeader(7, "m2", 3)
+		return r
+	}
+	run(2.1).expect(t, map[string]string{"elections.f == 0": "fail 1", "new-leader.f < 3s": "fail 5.00s"})
+	run(6).expect(t, map[string]string{"elections.f == 0": "pass 0"})
 }

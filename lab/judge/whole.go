@@ -2,6 +2,7 @@ package judge
 
 import (
 	"bytes"
+	"encoding/json"
 	"errors"
 	"fmt"
 	"io/fs"
@@ -23,7 +24,7 @@ const (
 	logPattern  = "nodes/*/etcd.log"
 )
 
-// IncompleteError says that a file of a record is missing or was shortened after the run had written it.
+// IncompleteError says that a file of a record is missing, or was shortened or replaced after the run had written it.
 // Such a record gets no verdict: the missing part can hide a failure, and it can invent one.
 type IncompleteError struct {
 	File     string // File is the path of the file.
@@ -42,8 +43,13 @@ func CountLines(dir string) map[string]int {
 	for _, name := range append(logs, fileEvents, metrics.File) {
 		lines[name] = countLines(filepath.Join(dir, name))
 	}
-	// A history that can't be read to its end is refused by whoever reads it next.
-	_ = lab.ScanHistory(filepath.Join(dir, fileHistory), func(*lab.Op) error {
+	history := filepath.Join(dir, fileHistory)
+	if lab.FindHistory(history) == history {
+		lines[fileHistory] = countLines(history)
+		return lines
+	}
+	// A compressed history that can't be read to its end is refused by whoever reads it next.
+	_ = lab.ScanHistory(history, func(*lab.Op) error {
 		lines[fileHistory]++
 		return nil
 	})
@@ -51,9 +57,37 @@ func CountLines(dir string) map[string]int {
 }
 
 // countLines returns 0 for a file that can't be read.
-func countLines(file string) int {
-	data, _ := os.ReadFile(file)
-	return bytes.Count(data, []byte("\n"))
+func countLines(file string) (lines int) {
+	f, err := os.Open(file)
+	if err != nil {
+		return 0
+	}
+	defer func() { _ = f.Close() }()
+	part := make([]byte, 32<<10)
+	for err == nil {
+		var n int
+		n, err = f.Read(part)
+		lines += bytes.Count(part[:n], []byte("\n"))
+	}
+	return lines
+}
+
+// CheckFiles returns an *IncompleteError if the record in dir is not the one that its run wrote. It is for summaries,
+// which take the saved reports: it only counts lines, and so accepts the finished records of older releases.
+func CheckFiles(dir string) error {
+	events, _ := os.ReadFile(filepath.Join(dir, fileEvents)) // Without it, the full check says what is wrong.
+	events = bytes.TrimSuffix(events, []byte("\n"))
+	var end lab.Event
+	err := json.Unmarshal(events[bytes.LastIndexByte(events, '\n')+1:], &end)
+	switch {
+	case err != nil || end.Kind != lab.EventEnd:
+		return ReadRun(dir).checkWhole()
+	case end.Lines == nil:
+		return nil
+	}
+	found := CountLines(dir)
+	found[fileEvents]--
+	return (&Run{dir: dir}).compareLines(found, end.Lines)
 }
 
 // ListShortenedLogs returns the members' logs of which the run saved more than there is.
@@ -82,7 +116,8 @@ func (r *Run) checkWhole() error {
 	case end == nil:
 		return r.checkUnended()
 	case end.Lines != nil:
-		return r.checkLines(end.Lines)
+		found := map[string]int{fileEvents: len(r.Events) - 1, fileHistory: r.historyLines, metrics.File: len(r.Metrics)}
+		return r.compareLines(found, end.Lines)
 	}
 	// Releases up to aa81ae3d counted no lines, which leaves what the files say about each other.
 	if err := r.checkOldHistory(); err != nil {
@@ -91,15 +126,14 @@ func (r *Run) checkWhole() error {
 	return r.checkOldMetrics(end)
 }
 
-func (r *Run) checkLines(written map[string]int) error {
-	found := map[string]int{
-		fileEvents:   len(r.Events) - 1, // The last event was written after the count.
-		fileHistory:  r.historyLines,
-		metrics.File: len(r.Metrics),
-	}
-	for _, name := range slices.Sorted(maps.Keys(found)) {
-		if found[name] < written[name] {
+// compareLines takes the count of the journal without its last event, which was written after the count.
+func (r *Run) compareLines(found, written map[string]int) error {
+	for _, name := range []string{fileEvents, fileHistory, metrics.File} {
+		switch {
+		case found[name] < written[name]:
 			return r.refuse(name, "has only %s of its %s", lab.FormatCount(found[name]), lab.Counted(written[name], "line"))
+		case found[name] > written[name] && name != fileEvents: // A late event may follow the count.
+			return r.refuse(name, "has %s, but the run wrote %s", lab.Counted(found[name], "line"), lab.FormatCount(written[name]))
 		}
 	}
 	return nil

@@ -11,6 +11,7 @@ import (
 	"strings"
 
 	"github.com/etcdrill/etcdrill/lab"
+	"github.com/etcdrill/etcdrill/lab/judge"
 )
 
 const (
@@ -132,6 +133,11 @@ func (r *reader) readRun(ctx context.Context, dir string) bool {
 	verdicts := []lab.Verdict{lab.Pass, lab.Fail, lab.Error, lab.Inconclusive, lab.Skipped}
 	if err == nil && !slices.Contains(verdicts, report.Verdict) {
 		err = errors.New("its report has no verdict")
+	}
+	if err == nil && IsRun(dir) {
+		if err := judge.CheckFiles(dir); err != nil { // Its saved report still counts, so that a failure stays one.
+			r.Unread = append(r.Unread, fmt.Sprintf("The run in %s can't be confirmed, because %s.", dir, err))
+		}
 	}
 	if err != nil && r.rejudge != nil && HasRecord(dir) {
 		report, err = r.rejudge(ctx, dir)
