@@ -47,7 +47,7 @@ func (a *API) Holds(ctx context.Context, e *lab.Env) error {
 			_ = lab.Sleep(ctx, resendInterval) // After an interrupt, the write says so.
 			answers = a.write(ctx, e, servers)
 		}
-		remarkOnTimeout(e, answers)
+		remarkOnRefusal(e, answers, true)
 	} else {
 		e.Observation.MarkServed(0)
 	}

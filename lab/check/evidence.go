@@ -5,8 +5,6 @@ import (
 	"slices"
 	"strings"
 
-	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
-
 	"github.com/etcdrill/etcdrill/lab"
 )
 
@@ -34,16 +32,4 @@ func requireWitness(look []lab.Status, question string) error {
 		return nil
 	}
 	return fmt.Errorf("could not tell %s: a quorum of the voters does not answer (%s)", question, strings.Join(listSilent(silent), ", "))
-}
-
-// requireAccess returns an error if a voter has no status because of a certificate or a login. That member runs, and may even lead.
-func requireAccess(look []lab.Status, question string) error {
-	causes := []string{"tls: ", rpctypes.ErrUserEmpty.Error(), rpctypes.ErrPermissionDenied.Error(), rpctypes.ErrAuthFailed.Error()}
-	for _, s := range look {
-		isLockedOut := slices.ContainsFunc(causes, func(cause string) bool { return strings.Contains(s.Error, cause) })
-		if isLockedOut && !s.Absent && s.Role != "learner" {
-			return fmt.Errorf("could not tell %s: %s runs, but its status can't be read: %s", question, s.Name, s.Error)
-		}
-	}
-	return nil
 }

@@ -41,7 +41,7 @@ func (c *LeasedKeys) Holds(ctx context.Context, e *lab.Env) error {
 		keptAlive = append(keptAlive, e.Apps.Find(name).Traffic.Usage().KeptAlive...)
 	}
 
-	cli, err := etcd.Client(e.Cluster)
+	cli, err := etcd.Client(e.Cluster, findServing(ctx, e)...)
 	if err != nil {
 		return err
 	}

@@ -69,9 +69,14 @@ func glance(ctx context.Context, e *lab.Env) []lab.Status {
 
 // findAnswering lists voting members that answer, the leader first.
 func findAnswering(ctx context.Context, e *lab.Env) ([]*lab.Node, error) {
+	return etcd.ListAnswering(e.Cluster, lookForVoters(ctx, e))
+}
+
+// lookForVoters is glance, unless that shows no leader.
+func lookForVoters(ctx context.Context, e *lab.Env) []lab.Status {
 	now := glance(ctx, e)
 	if _, found := findFollowedLeader(now); !found && (e.For > 0 || isDeadlineNear(ctx, e)) {
 		now = look(ctx, e)
 	}
-	return etcd.ListAnswering(e.Cluster, now)
+	return now
 }

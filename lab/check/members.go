@@ -23,6 +23,8 @@ type Members struct {
 	Equal    string `oneof:"hash" zero:"no" doc:"hash: all must have the same data (revision and HashKV at the same log position; for a learner, its keys)"`
 	Differ   string `oneof:"hash" zero:"no" doc:"hash: their data must differ (revision or HashKV at the same log position)"`
 	Cluster  string `oneof:"same other" zero:"no" doc:"cluster ID of the responding members, compared with the one before the last fault: same or other"`
+
+	counted []string // These members were healthy at the last call.
 }
 
 func (m *Members) Valid() error {
@@ -54,21 +56,19 @@ func (m *Members) Holds(ctx context.Context, e *lab.Env) error {
 		case s.Absent:
 		case s.Up:
 			up = append(up, e.Nodes[i])
+		case isRejection(s.Error):
+			down = append(down, s.Name+" rejects etcdrill: "+s.Error)
 		default:
 			down = append(down, s.Name+" does not answer: "+s.Error)
 		}
 	}
 	if m.Healthy >= 0 {
-		n, sick, err := m.countHealthy(ctx, e, now)
-		if err != nil {
+		var sick []string
+		if m.counted, sick, err = m.findHealthy(ctx, e, now); err != nil {
 			return err
 		}
-		if n != m.Healthy {
-			got := fmt.Sprint(n)
-			if why := append(sick, down...); len(why) > 0 {
-				got += " (" + strings.Join(why, "; ") + ")"
-			}
-			return &lab.Failure{What: "healthy members", Want: fmt.Sprint(m.Healthy), Got: got}
+		if err := m.judgeCount(now, slices.Concat(sick, down)); err != nil {
+			return err
 		}
 		remarkOnAlarms(e, now)
 		remarkOnSplit(e, now)
@@ -114,6 +114,9 @@ func (m *Members) Holds(ctx context.Context, e *lab.Env) error {
 				return &lab.Failure{What: "cluster id of " + s.Name, Want: "another one than before", Got: s.Cluster}
 			}
 		}
+		if err := requireNoRejection(now, "whether all have that cluster ID"); err != nil {
+			return err
+		}
 		if m.Healthy < 0 {
 			remarkOnSilent(e, now)
 		}
@@ -121,10 +124,38 @@ func (m *Members) Holds(ctx context.Context, e *lab.Env) error {
 	if m.Equal == "" && m.Differ == "" {
 		return nil
 	}
+	if err := requireNoRejection(now, "whether the members have the same data"); err != nil {
+		return err
+	}
 	if len(down) > 0 && m.Healthy < 0 {
 		return fmt.Errorf("could not compare: %s; if that is expected, say how many members should be healthy", strings.Join(down, "; "))
 	}
 	return m.compareData(ctx, e, up)
+}
+
+// judgeCount compares the number of healthy members. Each member that rejects etcdrill may be one more.
+func (m *Members) judgeCount(now []lab.Status, reasons []string) error {
+	least := len(m.counted)
+	most := least + len(listRejecting(now))
+	if least <= m.Healthy && m.Healthy <= most {
+		return requireNoRejection(now, "how many members are healthy")
+	}
+	got := fmt.Sprint(least)
+	if most > least {
+		got += fmt.Sprint(" to ", most)
+	}
+	if len(reasons) > 0 {
+		got += " (" + strings.Join(reasons, "; ") + ")"
+	}
+	return &lab.Failure{What: "healthy members", Want: fmt.Sprint(m.Healthy), Got: got}
+}
+
+// ListSteady returns the processes of the members that were healthy at the last call.
+func (m *Members) ListSteady(c *lab.Cluster) ([]*lab.Process, error) {
+	if len(m.counted) == 0 {
+		return nil, nil
+	}
+	return etcd.SelectProcesses(c, lab.Selector{Names: m.counted}, lab.ProgramEtcd)
 }
 
 func (m *Members) compareData(ctx context.Context, e *lab.Env, up []*lab.Node) error {
@@ -177,11 +208,9 @@ func remarkOnSplit(e *lab.Env, now []lab.Status) {
 // compareLimit is the limit for one comparison of data.
 const compareLimit = 10 * time.Second
 
-// countHealthy counts the healthy members, and describes the others.
-func (m *Members) countHealthy(ctx context.Context, e *lab.Env, now []lab.Status) (int, []string, error) {
-	n := 0
+// findHealthy names the healthy members, and describes the others that have a status.
+func (m *Members) findHealthy(ctx context.Context, e *lab.Env, now []lab.Status) (healthy, sick []string, _ error) {
 	var voting, learners []*lab.Node
-	var sick []string
 	for i, s := range now {
 		switch {
 		case s.Absent || !s.Up:
@@ -204,17 +233,17 @@ func (m *Members) countHealthy(ctx context.Context, e *lab.Env, now []lab.Status
 		switch p.answer {
 		case accepted:
 			if limited && p.ended.After(end) {
-				return 0, nil, &lab.Failure{What: "healthy members", Want: fmt.Sprint(m.Healthy), Got: "that " + p.server + " answered too late"}
+				return nil, nil, &lab.Failure{What: "healthy members", Want: fmt.Sprint(m.Healthy), Got: "that " + p.server + " answered too late"}
 			}
-			n++
+			healthy = append(healthy, p.server)
 		default:
-			if p.answer == unclear || denied(p.err) {
-				return 0, nil, fmt.Errorf("could not tell whether a member is healthy: %s", p)
+			if p.answer == unclear || p.isRejected() {
+				return nil, nil, fmt.Errorf("could not tell whether a member is healthy: %s", p)
 			}
 			sick = append(sick, p.String())
 		}
 	}
-	return n, sick, nil
+	return healthy, sick, nil
 }
 
 // Revision asks how far the members are.
@@ -241,6 +270,9 @@ func (r *Revision) Holds(ctx context.Context, e *lab.Env) error {
 	lowest, _ := findRevisionRange(now)
 	if lowest.Revision < r.AtLeast {
 		return &lab.Failure{What: "revision of " + lowest.Name, Want: fmt.Sprintf("at least %d", r.AtLeast), Got: fmt.Sprint(lowest.Revision)}
+	}
+	if err := requireNoRejection(now, "how far the members are"); err != nil {
+		return err
 	}
 	remarkOnSilent(e, now)
 	if !r.Equal && !r.HasZero("equal") {
@@ -438,7 +470,8 @@ func (l *Listing) Holds(ctx context.Context, e *lab.Env) error {
 	if l.Refused {
 		return l.expectRefusal(ctx, e)
 	}
-	up, err := findAnswering(ctx, e)
+	now := lookForVoters(ctx, e)
+	up, err := etcd.ListAnswering(e.Cluster, now)
 	if err != nil {
 		return fmt.Errorf("could not look: %w", err)
 	}
@@ -450,7 +483,7 @@ func (l *Listing) Holds(ctx context.Context, e *lab.Env) error {
 			return fmt.Errorf("according to %s: %w", voter.Name, err)
 		}
 	}
-	return nil
+	return requireNoRejection(now, "what each member lists")
 }
 
 // judge compares nodes with the list of the first member that returns one.
@@ -517,8 +550,10 @@ func (l *Listing) expectRefusal(ctx context.Context, e *lab.Env) error {
 		switch answer := classify(ctx, err); {
 		case answer == accepted:
 			return &lab.Failure{What: "member list", Want: "no answer", Got: fmt.Sprintf("%d members", len(list.Members))}
-		case answer == unclear:
+		case answer == unclear, isRejection(err.Error()):
 			return fmt.Errorf("could not look: %w", err)
+		case len(listRejecting(now)) > 0:
+			return requireNoRejection(now, "whether the list is refused")
 		case answer == silent && isOver && (isLed || l.Serializable):
 			return fmt.Errorf("could not tell whether the list is refused, or the members are only slow: %w", err)
 		case answer == refused, !isQuorumUp(now) && !l.Serializable, isOver:

@@ -1,6 +1,7 @@
 package check
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -170,6 +171,7 @@ func askUntilDeadline(ctx context.Context, e *lab.Env, to way, m *lab.Node, do s
 	p.answer, p.ended = classify(ctx, p.err), time.Now()
 	if p.answer == silent && cli.ActiveConnection().GetState() != connectivity.Ready {
 		p.answer = unreachable
+		p.err = cmp.Or(findRejection(ctx, cli), p.err)
 	}
 	return p
 }

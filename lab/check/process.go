@@ -58,6 +58,14 @@ func (h *Health) Holds(ctx context.Context, e *lab.Env) error {
 	return nil
 }
 
+// ListSteady returns the processes that must answer throughout `for`.
+func (h *Health) ListSteady(c *lab.Cluster) ([]*lab.Process, error) {
+	if h.Status != 0 && h.Status != http.StatusOK {
+		return nil, nil
+	}
+	return etcd.SelectProcesses(c, h.Member, h.Process)
+}
+
 // Process asks about a member's process.
 type Process struct {
 	lab.Zeros
@@ -93,6 +101,14 @@ func (p *Process) Valid() error {
 func (p *Process) Needs() []lab.Capability { return lab.NeedsOf(p.Process) }
 
 func (*Process) Doc() string { return "Examine a member's process and its log" }
+
+// ListSteady returns the processes that may not be replaced during `for`. Only what was ever logged outlasts a start.
+func (p *Process) ListSteady(c *lab.Cluster) ([]*lab.Process, error) {
+	if p.Ever && p.Running == "" && p.Exit == "" && p.Args == "" && p.Starts == 0 {
+		return nil, nil
+	}
+	return etcd.SelectProcesses(c, p.Member, p.Process)
+}
 
 // tail is how much of a log is looked at.
 const tail = 4 << 20

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/etcdrill/etcdrill/lab"
@@ -114,9 +115,9 @@ func isOnlySlowed(rules []lab.LinkRule, member string) (isSlowed bool) {
 	return isSlowed
 }
 
-// isQuorumUp tells whether enough voters answer to elect a leader.
+// isQuorumUp tells whether enough voters answer to elect a leader. A rejection of etcdrill is an answer.
 func isQuorumUp(now []lab.Status) bool {
-	up := slices.DeleteFunc(slices.Clone(now), func(s lab.Status) bool { return !s.Up })
+	up := slices.DeleteFunc(slices.Clone(now), func(s lab.Status) bool { return !s.Up && !isRejection(s.Error) })
 	return countVoters(up) >= lab.Quorum(countVoters(now))
 }
 
@@ -131,19 +132,21 @@ func hasAnswer(answers []probe, a answer) bool {
 	return slices.ContainsFunc(answers, func(p probe) bool { return p.answer == a })
 }
 
-// remarkOnLogin says so if a request was refused only for etcdrill's login, because other users may still be served.
-func remarkOnLogin(e *lab.Env, answers []probe) {
-	if slices.ContainsFunc(answers, func(p probe) bool { return denied(p.err) }) {
-		e.Observation.Remarkf("etcdrill has no permission")
+// remarkOnRefusal says what a refusal doesn't prove: other users may still be served, and a write that has timed out may commit.
+func remarkOnRefusal(e *lab.Env, answers []probe, isWrite bool) {
+	var remarks []string
+	isRejected := slices.ContainsFunc(answers, probe.isRejected)
+	if isRejected {
+		remarks = append(remarks, "etcdrill has no permission")
 	}
-}
-
-// remarkOnTimeout says so if a write that counts as refused has only timed out.
-func remarkOnTimeout(e *lab.Env, answers []probe) {
 	switch {
+	case !isWrite:
 	case hasAnswer(answers, silent):
-		e.Observation.Remarkf("timed out, may yet commit")
-	case !hasAnswer(answers, refused):
-		e.Observation.Remarkf("no connection")
+		remarks = append(remarks, "timed out, may yet commit")
+	case !hasAnswer(answers, refused) && !isRejected:
+		remarks = append(remarks, "no connection")
+	}
+	if len(remarks) > 0 {
+		e.Observation.Remarkf("%s", strings.Join(remarks, "; "))
 	}
 }

@@ -55,10 +55,7 @@ func (r *request) check(ctx context.Context, e *lab.Env, through lab.Selector, w
 		if err := r.doubtSlowLinks(ctx, e, answers); err != nil {
 			return err
 		}
-		remarkOnLogin(e, answers)
-	}
-	if wantRefused && r.op.IsPut() {
-		remarkOnTimeout(e, answers)
+		remarkOnRefusal(e, answers, r.op.IsPut())
 	}
 	return compareAnswers(e, r.what, answers, len(through.Names) > 0, wantRefused)
 }

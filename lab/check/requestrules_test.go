@@ -232,6 +232,10 @@ func TestAWatchIsJudgedByWhatItHasReceived(t *testing.T) {
 	l.passes("watch name=w complete=true")
 	l.fails("watch name=w complete=false")
 	l.fails("watch name=w complete-or-ended=false")
+	l.then("only m2 has a quorum").m1.hang()
+	l.m3.hang()
+	l.passes("watch name=w complete=true")
+	l.fails("watch name=w complete=false")
 	l.then("the store can't be read").each(func(m *ruleMember) { m.Refuse(io.EOF) })
 	for _, wish := range []string{"complete=true", "complete=false", "complete-or-ended=true"} {
 		l.cannotTell("watch name=w " + wish)

@@ -44,7 +44,7 @@ func findOtherCause(now []lab.Status, answers []probe) error {
 		s, _ := lab.FindStatus(now, p.server)
 		switch {
 		case s.Role == "learner":
-		case p.answer == refused && isQuorumUp(now), denied(p.err):
+		case p.answer == refused && isQuorumUp(now), p.isRejected():
 			return errors.New(p.String())
 		case strings.Contains(s.Error, "tls: ") && !hasAnswer(answers, silent):
 			return fmt.Errorf("%s: %s", s.Name, s.Error)
@@ -177,7 +177,7 @@ func (v *Value) Holds(ctx context.Context, e *lab.Env) error {
 	var unclear error
 	for _, m := range nodes {
 		got := ""
-		p := askMember(ctx, e, outside, m, func(ctx context.Context, cli *clientv3.Client) error {
+		p := v.ask(ctx, e, m, func(ctx context.Context, cli *clientv3.Client) error {
 			r, err := cli.Get(ctx, v.Key, opts...)
 			if err == nil && len(r.Kvs) > 0 {
 				got = v.describe(e, r.Kvs[0])
@@ -190,13 +190,21 @@ func (v *Value) Holds(ctx context.Context, e *lab.Env) error {
 		case p.answer != accepted:
 			unclear = errors.Join(unclear, fmt.Errorf("could not read %s: %s", v.Key, p))
 		case got != want && (wrong == "" || wrong == got):
-			wrong, through = got, append(through, m.Name)
+			wrong, through = got, append(through, p.server)
 		}
 	}
 	if wrong != "" {
 		return compareValues(v.Key+" through "+strings.Join(through, ", "), want, wrong)
 	}
 	return unclear
+}
+
+// ask reads through a member. Another one may stand in for it, unless the step names it or wants its own state.
+func (v *Value) ask(ctx context.Context, e *lab.Env, m *lab.Node, read sender) probe {
+	if v.Through.Text != "" || v.Serializable {
+		return askMember(ctx, e, outside, m, read)
+	}
+	return askCluster(ctx, e, m, read)
 }
 
 // Lease checks whether a lease is alive, and its remaining time.
@@ -234,7 +242,7 @@ func (l *Lease) Holds(ctx context.Context, e *lab.Env) error {
 	wantAlive = wantAlive || !given
 	var left time.Duration
 	alive := true
-	p := askMember(ctx, e, outside, nodes[0], func(ctx context.Context, cli *clientv3.Client) error {
+	p := askCluster(ctx, e, nodes[0], func(ctx context.Context, cli *clientv3.Client) error {
 		id, err := etcd.FindLease(ctx, e.Cluster, cli, l.Name)
 		if errors.Is(err, fs.ErrNotExist) {
 			id, err = etcd.RecallLease(e.Cluster, l.Name)

@@ -141,6 +141,8 @@ func TestStatusesCountOnlyMembersThatAnswer(t *testing.T) {
 		for _, step := range []string{"members healthy=1", "members learners=0", "listing member=m3 absent=true"} {
 			l.cannotTell(step)
 		}
+		l.cannotTell("listing member=m1 refused=true", "user name is empty")
+		l.then("m1 refuses everybody").m1.Refuse(rpctypes.ErrGRPCCorrupt)
 		l.passes("listing member=m1 refused=true", "in 0s")
 		l.then("it has another error").m1.Refuse(io.EOF)
 		l.cannotTell("listing member=m1 refused=true")

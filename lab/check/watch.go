@@ -110,9 +110,10 @@ func (w *Watch) judgeCompleteness(ctx context.Context, e *lab.Env, watch *etcd.W
 	}
 	ctx, stop := allowSilence(ctx, e, wantGap) // An event that is on its way is not missing.
 	defer stop()
+	serving := findServing(ctx, e)
 	ctx, cancel := context.WithTimeout(ctx, 10*time.Second)
 	defer cancel()
-	err := watch.Complete(ctx, etcd.StepWrites(e.Held))
+	err := watch.Complete(ctx, etcd.StepWrites(e.Held), serving...)
 	ended := watch.Ended()
 	switch {
 	case w.HasZero("complete-or-ended") && ended != nil:

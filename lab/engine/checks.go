@@ -33,8 +33,9 @@ type checkRun struct {
 func (s *Session) runCheck(ctx context.Context, step *lab.Step, index string, j *lab.Journal) error {
 	c := &checkRun{session: s, step: *step, index: index, journal: j}
 	defer c.responses.journal(j)
-	var err error
+	err := s.recallLastFault()
 	switch {
+	case err != nil:
 	case step.Within > 0:
 		err = c.await(ctx)
 	case step.For <= 0:
@@ -47,6 +48,18 @@ func (s *Session) runCheck(ctx context.Context, step *lab.Step, index string, j 
 	if err == nil && c.remark != "" {
 		j.Add(lab.Event{Kind: lab.EventNote, Name: lab.NoteRemark, Text: c.remark})
 	}
+	return err
+}
+
+// recallLastFault reads the statuses from before the last fault on a kept lab, where an earlier command has injected it.
+func (s *Session) recallLastFault() error {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if s.Held != nil || s.Cleanups == nil || s.before != nil {
+		return nil
+	}
+	var err error
+	s.before, err = s.Cleanups.readLastStatuses()
 	return err
 }
 
@@ -131,12 +144,19 @@ func (c *checkRun) sustain(ctx context.Context) error {
 		waits.term = leader.Term
 	}
 
+	var first lives
 	for isOver := false; !isOver; isOver = time.Since(begin) >= c.step.For {
 		start := time.Now()
 		if err := c.call(ctx); err != nil {
 			return failAt(start, err)
 		}
 		waits.add(c.called, c.seen)
+		if first == nil {
+			var err error
+			if first, err = c.readLives(ctx); err != nil {
+				return err
+			}
+		}
 		if err := lab.Sleep(ctx, min(checkInterval-time.Since(start), c.step.For)); err != nil {
 			return err
 		}
@@ -144,6 +164,9 @@ func (c *checkRun) sustain(ctx context.Context) error {
 
 	if err := c.confirmEnd(ctx, begin.Add(c.step.For)); err != nil {
 		return failAt(c.called, err)
+	}
+	if err := c.verifySameLives(ctx, first); err != nil {
+		return err
 	}
 
 	// One long wait may have filled the time. Only further requests tell an outage from a cluster that is always slow.

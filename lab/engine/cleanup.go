@@ -63,15 +63,31 @@ func (l *CleanupLog) append(c Cleanup) error {
 	return nil
 }
 
-// Pending lists the faults that are not healed, the last one first: the order in
-// which they are to be healed.
-func (l *CleanupLog) Pending() ([]Cleanup, error) {
+func (l *CleanupLog) read() ([]Cleanup, error) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	all, err := lab.ReadLines[Cleanup](l.path)
 	if errors.Is(err, fs.ErrNotExist) {
 		return nil, nil
 	}
+	return all, err
+}
+
+// readLastStatuses returns the statuses from right before the last fault, even if that is healed.
+func (l *CleanupLog) readLastStatuses() ([]lab.Status, error) {
+	all, err := l.read()
+	for _, c := range slices.Backward(all) {
+		if !c.Done {
+			return c.Before, err
+		}
+	}
+	return nil, err
+}
+
+// Pending lists the faults that are not healed, the last one first: the order in
+// which they are to be healed.
+func (l *CleanupLog) Pending() ([]Cleanup, error) {
+	all, err := l.read()
 	if err != nil {
 		return nil, err
 	}

@@ -23,12 +23,12 @@ import (
 //
 // The events are compared with reads of the store, because a second watch would have the
 // same bugs. What was compacted can't be read. Of that, only the steps of the drill are
-// known (FE56).
-func (w *Watch) Complete(ctx context.Context, steps *Writes) error {
+// known (FE56). The reads go through the given members, which need a quorum, or through all nodes.
+func (w *Watch) Complete(ctx context.Context, steps *Writes, through ...*lab.Node) error {
 	if w.From() == 0 {
 		return fmt.Errorf("it ended before it began: %w", w.Ended())
 	}
-	cli, err := Client(w.cluster)
+	cli, err := Client(w.cluster, through...)
 	if err != nil {
 		return err
 	}
