@@ -137,6 +137,9 @@ func (m Measurement) Range() string {
 
 // Format writes a value of the unit for people.
 func (u Unit) Format(v float64) string {
+	if math.IsNaN(v) || math.IsInf(v, 0) {
+		return "?"
+	}
 	switch u {
 	case UnitSeconds:
 		return FormatSeconds(v, "")

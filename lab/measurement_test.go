@@ -1,6 +1,7 @@
 package lab_test
 
 import (
+	"math"
 	"testing"
 
 	"github.com/etcdrill/etcdrill/lab"
@@ -61,6 +62,19 @@ func TestAQuantityIsNamedAsItIsExpected(t *testing.T) {
 	} {
 		if q := (lab.Expect{Term: c.term, Arg: c.arg}).Quantity([]string{"sql"}); q.Name() != name || q.Title() != c.title {
 			t.Errorf("got %s, %q; want %s, %q", q.Name(), q.Title(), name, c.title)
+		}
+	}
+}
+
+func TestAnyNumberCanBeFormatted(t *testing.T) {
+	for n, want := range map[int]string{-123: "-123", -1234: "-1,234", 123456: "123,456", math.MinInt32: "-2,147,483,648"} {
+		if got := lab.FormatCount(n); got != want {
+			t.Errorf("got %s, want %s", got, want)
+		}
+	}
+	for _, term := range lab.ListTerms() {
+		if got := term.Unit.Format(math.Inf(1)); got != "?" {
+			t.Errorf("%s: infinity is %s", term.Unit, got)
 		}
 	}
 }

@@ -321,11 +321,8 @@ func VerdictOf(err error) Verdict {
 
 // FormatCount writes a number with commas.
 func FormatCount(n int) string {
-	if n < 0 {
-		return "-" + FormatCount(-n)
-	}
 	s := fmt.Sprint(n)
-	for i := len(s) - 3; i > 0; i -= 3 {
+	for i := len(s) - 3; i > 0 && s[i-1] != '-'; i -= 3 {
 		s = s[:i] + "," + s[i:]
 	}
 	return s

@@ -151,3 +151,17 @@ func TestWhateverIsMeasuredCanBeExpected(t *testing.T) {
 		}
 	}
 }
+
+func TestASummaryShowsEachTermWithoutAnUpperBound(t *testing.T) {
+	r := judgeEachTerm(t)
+	for i := range r.Measurements {
+		r.Measurements[i].AtMost = nil
+	}
+	again := *r
+	again.ID = "again"
+	for format, text := range renderSummary(t, results.Input{Runs: []*results.Run{results.NewRun("", r), results.NewRun("", &again)}}) {
+		if !strings.Contains(text, "/s or more") || strings.Contains(text, "Inf") || strings.Contains(text, "NaN") {
+			t.Errorf("%s:\n%s", format, text)
+		}
+	}
+}

@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"path"
+	"strings"
 
 	"github.com/etcdrill/etcdrill/lab"
 	"github.com/etcdrill/etcdrill/lab/etcd"
@@ -18,6 +19,14 @@ type File struct {
 }
 
 func (*File) Doc() string { return "Check whether a file exists on a host" }
+
+// Valid refuses a pattern, which no file has as its name, so that `there: false` would always pass.
+func (f *File) Valid() error {
+	if strings.ContainsAny(f.Path, "*?") {
+		return lab.KeyErrorf("{path}: %q: wildcards are not expanded. Name one file or directory", f.Path)
+	}
+	return nil
+}
 
 func (f *File) Holds(ctx context.Context, e *lab.Env) error {
 	nodes, err := etcd.SelectNodes(e.Cluster, f.Member)

@@ -410,7 +410,7 @@ func (a *Alarms) judge(now []lab.Status) error {
 		// A member that is cut off keeps showing an alarm that the cluster has disarmed. A learner doesn't notice that it is.
 		mayBeStale := isLed && (s.Leader == "" || s.Role == "learner")
 		for _, alarm := range s.Alarms {
-			text := alarm + " at " + s.Name
+			text := alarm + " reported by " + s.Name // Each member reports the alarms of all.
 			if mayBeStale {
 				text += ", which may not have heard from the leader"
 			}

@@ -66,7 +66,7 @@ func listStatusScenes() []scene {
 		{step: "lag member=m3", key: "max", holds: "3", fails: "2", says: "at most 2 entries, got 3"},
 		{step: "lag member=m3", key: "max", holds: "3", fails: "0", says: "at most 0 entries"},
 		{step: "lag max=0", key: "member", holds: "m1", fails: "m1,m3", says: "m3 behind"},
-		{step: "alarms", key: "none", holds: "false", fails: "true", says: "NOSPACE at m3"},
+		{step: "alarms", key: "none", holds: "false", fails: "true", says: "NOSPACE reported by m3"},
 		{step: "alarms", key: "is", holds: "nospace", fails: "corrupt", says: "want CORRUPT"},
 	}}, {name: "leaderless", setUp: showStatuses(newStatuses("", 2)), pairs: []pair{
 		{step: "leader", key: "exists", holds: "false", fails: "true", says: "want one, got none"},

@@ -185,6 +185,7 @@ func TestADeleteEndsNoOutageWhilePutsAreRefused(t *testing.T) {
 	}
 	r.expect(t, map[string]string{
 		"outage.full < 5s": "fail 6.00s", "outage.meanwhile < 4s": "fail 5.00s", "rto < 5s": "fail", "total-outage < 5s": "fail",
+		"throughput.meanwhile > 1/s": "fail 0/s",
 	})
 }
 

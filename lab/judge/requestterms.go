@@ -123,8 +123,13 @@ func (c *evaluation) allowForSkippedProbes(share shareRange, all *tally, p perio
 }
 
 // measureThroughput counts the clients' writes by the time of their acknowledgement, while the clients were at work.
+// The deletes that a full database takes during its write outage don't count.
 func (c *evaluation) measureThroughput(_ lab.Quantity, p period) lab.Measurement {
 	h := c.history
+	var outages period
+	for _, o := range c.listOutages("write") {
+		outages.spans = append(outages.spans, lab.Span{Start: o.Start, End: o.End})
+	}
 	var writes int
 	var length float64
 	for _, span := range p.spans {
@@ -135,7 +140,8 @@ func (c *evaluation) measureThroughput(_ lab.Quantity, p period) lab.Measurement
 			if seconds(o.Return) > end {
 				break
 			}
-			if h.client(o) > 0 && o.isAckedWrite() {
+			isStrayDelete := o.kind() == kindDelete && outages.contains(seconds(o.Return))
+			if h.client(o) > 0 && o.isAckedWrite() && !isStrayDelete {
 				writes++
 			}
 		}

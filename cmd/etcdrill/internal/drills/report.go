@@ -166,7 +166,11 @@ func (r *reportCommand) readInput(ctx context.Context, dirs []string) (results.I
 	if err != nil {
 		return in, err
 	}
-	in.Notes = append(in.Notes, baseline.Unread...)
+	if r.maxRegression == "" {
+		in.Notes = append(in.Notes, baseline.Unread...)
+	} else { // Then the verdict rests on the baseline too.
+		in.Missing = append(in.Missing, baseline.Unread...)
+	}
 	if err := in.SetBaseline(baseline.Runs); err != nil {
 		return in, exit.Usagef("--baseline %s: %s", r.baseline, err)
 	}
