@@ -277,7 +277,9 @@ func TestTheClientsShareOfFailuresAllowsForTheirUnevenPace(t *testing.T) {
 	const client, ms = 1, time.Millisecond
 	probes := r.ops
 	r.ops = slices.Concat(probes, repeatPuts(200, client, 0, lab.Refused), repeatPuts(100, client, 100*ms, lab.OK))
-	r.expect(t, map[string]string{"failed < 20%": "pass 16.7% (200 of 1,200 requests)", "unanswered < 20%": "inconclusive 16.7% to 66.7% of 300 client"})
+	r.expect(t, map[string]string{
+		"failed < 20%": "pass 16.7% (200 of 1,200 requests)", "unanswered < 20%": "inconclusive 16.7% to 66.7% of 300 client",
+	})
 	r.ops = slices.Concat(probes, repeatPuts(1, client, 7000*ms, lab.Unknown), repeatPuts(99, client, 30*ms, lab.OK))
 	r.expect(t, map[string]string{"failed < 20%": "pass", "unanswered < 20%": "inconclusive 16.7% to 70"})
 	r.ops = slices.Concat(probes, repeatPuts(900, client, 0, lab.Refused), repeatPuts(100, client, 30*ms, lab.OK))
