@@ -133,7 +133,7 @@ func TestEachPeriodHasItsOwnFigures(t *testing.T) {
 func TestClientsThatTimeOutHaveFailedOnlyAtTheDrillsOwnTimeout(t *testing.T) {
 	r := newProbedRun(nil)
 	r.ops = append(r.ops, repeatPuts(20, 1, time.Second, lab.Unknown)...)
-	r.expect(t, map[string]string{"failed < 1%": "fail 100% (20 of 20 client requests)"})
+	r.expect(t, map[string]string{"failed < 1%": "fail 1.64% to 100% (20 of 20 client requests)"})
 
 	load := r.Events[0].Run.Drill.Load
 	load.Timeout, load.EtcdTimeoutFor = time.Second, lab.OnlyProbes // The drill sets no timeout.

@@ -156,7 +156,8 @@ func (m *LatencyMeter) boundUnanswered() shareRange {
 	ofProbes := m.probes.shareOf(m.probes.unanswered)
 	byCount := float64(clients.failed) / float64(max(1, clients.count))
 	byTime := clients.shareOf(clients.unanswered - clients.abandoned)
-	share := shareRange{low: max(ofProbes, min(byCount, byTime)), high: max(m.unansweredShare(), byCount), doubt: clientsSendUnevenly}
+	ofAll := float64(clients.failed+m.probes.failed) / float64(max(1, clients.count+m.probes.count))
+	share := shareRange{low: max(ofProbes, min(byCount, byTime, ofAll)), high: max(m.unansweredShare(), byCount), doubt: clientsSendUnevenly}
 	if clients.abandoned > 0 {
 		share.doubt = clientsGaveUp
 	}

@@ -283,7 +283,11 @@ func TestTheClientsShareOfFailuresAllowsForTheirUnevenPace(t *testing.T) {
 	r.ops = slices.Concat(probes, repeatPuts(1, client, 7000*ms, lab.Unknown), repeatPuts(99, client, 30*ms, lab.OK))
 	r.expect(t, map[string]string{"failed < 20%": "pass", "unanswered < 20%": "inconclusive 16.7% to 70"})
 	r.ops = slices.Concat(probes, repeatPuts(900, client, 0, lab.Refused), repeatPuts(100, client, 30*ms, lab.OK))
-	r.expect(t, map[string]string{"failed < 20%": "fail 75% to 90% (900 of 1,000 client requests)"})
+	r.expect(t, map[string]string{"failed < 20%": "fail 50% to 90% (900 of 1,000 client requests)"})
+
+	r = newProbedRun(nil)
+	r.ops = slices.Concat(r.ops, repeatPuts(4, client, 3000*ms, lab.Unknown), repeatPuts(6, client, ms, lab.OK))
+	r.expect(t, map[string]string{"failed > 15%": "inconclusive", "failed < 15%": "inconclusive", "failed == 0": "fail"})
 }
 
 func TestATimeWithoutProbesWidensTheShareOfFailures(t *testing.T) {

@@ -53,6 +53,8 @@ func (c *evaluation) measureFailures(_ lab.Quantity, p period) lab.Measurement {
 	share := shareRange{low: count.FailedShare(), high: count.FailedShare()}
 	if count.OfClients {
 		share.low, share.high = all.boundClientFailures()
+		// Each client may have sent just one request at the worst moment, so only the share of all requests is certain.
+		share.low = min(share.low, float64(all.clients.Failed+all.probes.Failed)/float64(max(1, all.clients.Sent+all.probes.Sent)))
 		share.doubt = clientsSendUnevenly
 	}
 	if all.abandoned > 0 && all.writes.load.ClientsMeasureLatency() { // The probes don't show what these would have come to.
