@@ -135,21 +135,21 @@ func (m *ruleMember) loseLeader() { m.status.Leader, m.status.Role = "", "none" 
 // ignoreFor never answers the requests that arrive within a time from now.
 func (m *ruleMember) ignoreFor(d time.Duration) {
 	end := time.Now().Add(d)
-	m.Answer = func(context.Context, any) (any, error) {
+	m.SetAnswer(func(context.Context, any) (any, error) {
 		if time.Now().Before(end) {
 			time.Sleep(time.Minute)
 		}
 		return nil, nil
-	}
+	})
 }
 
 func (m *ruleMember) hang() { m.ignoreFor(time.Hour) }
 
 func (m *ruleMember) delay(d time.Duration) {
-	m.Answer = func(context.Context, any) (any, error) {
+	m.SetAnswer(func(context.Context, any) (any, error) {
 		time.Sleep(d)
 		return nil, nil
-	}
+	})
 }
 
 func (l *ruleLab) each(change func(*ruleMember)) *ruleLab {

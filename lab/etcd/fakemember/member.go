@@ -6,6 +6,7 @@ import (
 	"context"
 	"errors"
 	"net"
+	"sync"
 	"testing"
 
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
@@ -27,6 +28,8 @@ type Member struct {
 	Answer func(ctx context.Context, request any) (any, error)
 	// Watch serves a stream of that kind, if it is set.
 	Watch func(grpc.ServerStream) error
+
+	answerMu sync.Mutex
 }
 
 // ClusterID is that of all members.
@@ -52,9 +55,16 @@ func (m *Member) ServeInMemory(t testing.TB) func(context.Context) (net.Conn, er
 	return listener.DialContext
 }
 
+// SetAnswer replaces Answer at any time, also while a request that its client has given up is still under way.
+func (m *Member) SetAnswer(answer func(ctx context.Context, request any) (any, error)) {
+	m.answerMu.Lock()
+	defer m.answerMu.Unlock()
+	m.Answer = answer
+}
+
 // Refuse makes each request fail.
 func (m *Member) Refuse(err error) {
-	m.Answer = func(context.Context, any) (any, error) { return nil, err }
+	m.SetAnswer(func(context.Context, any) (any, error) { return nil, err })
 }
 
 func (m *Member) stream(_ any, stream grpc.ServerStream) error {
@@ -65,8 +75,11 @@ func (m *Member) stream(_ any, stream grpc.ServerStream) error {
 }
 
 func (m *Member) answer(ctx context.Context, request any, _ *grpc.UnaryServerInfo, unimplemented grpc.UnaryHandler) (any, error) {
-	if m.Answer != nil {
-		if response, err := m.Answer(ctx, request); response != nil || err != nil {
+	m.answerMu.Lock()
+	answer := m.Answer
+	m.answerMu.Unlock()
+	if answer != nil {
+		if response, err := answer(ctx, request); response != nil || err != nil {
 			return response, err
 		}
 	}
