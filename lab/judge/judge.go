@@ -111,6 +111,7 @@ type evaluation struct {
 	expected   []lab.Quantity
 	memory     *metrics.Graph
 	unobserved map[string]float64
+	stalls     []lab.Span
 	tallied    period
 	lastTally  *tally
 }

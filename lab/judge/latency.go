@@ -179,6 +179,7 @@ func (c *evaluation) summarizeLatencies() map[string]lab.Latency {
 func (c *evaluation) measureLatency(kind string) meter {
 	return func(q lab.Quantity, p period) lab.Measurement {
 		requests := c.tallyAll(p).meter(kind)
+		requests.probes.skipped = c.countSkippedProbes(p)
 		m := boundQuantile(q.Quantile(), &requests.probes.latencies, &requests.clients.latencies)
 		unanswered := requests.unansweredShare()
 		switch {
@@ -191,12 +192,14 @@ func (c *evaluation) measureLatency(kind string) meter {
 			m.Doubt = fmt.Sprintf("`timeout: %s` hides slower ones", requests.ownTimeout)
 		case m.AtMost != nil && unanswered > 0.5:
 			m.Estimate, m.AtMost, m.Doubt = new(m.AtLeast), nil, "most requests failed"
+		case m.Doubt == "" && requests.probes.skipped.count > 0:
+			m.Doubt = probesWereSkipped
 		}
 		m.Text = fmt.Sprintf("%s of %s, %s unanswered", describeQuantile(m), lab.Counted(m.Samples, kind), lab.FormatShare(unanswered))
 		if requests.areClientsWorse(unanswered) {
 			m.Text += " for the clients"
 		}
-		return m
+		return c.allowQuantileForLoadEnd(m, q, p)
 	}
 }
 
@@ -211,6 +214,6 @@ func (c *evaluation) measureUnanswered(kind string) meter {
 		if requests.areClientsWorse(requests.boundUnanswered().high) {
 			m.Text = fmt.Sprintf("%s of %s", share, lab.Counted(requests.clients.count, "client "+kind))
 		}
-		return m
+		return c.allowForLoadEnd(m, p)
 	}
 }

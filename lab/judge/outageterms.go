@@ -84,7 +84,7 @@ func (c *evaluation) boundOutage(l lab.OutageLength, kind string, gaps int) lab.
 // allowForFullLoad drops the upper bound of a time that may have gone on after the load had reached its limit.
 func (c *evaluation) allowForFullLoad(m lab.Measurement, p period) lab.Measurement {
 	if c.full != nil && p.name == "" {
-		m.AtMost, m.Doubt = nil, "the load ended before the drill"
+		m.AtMost, m.Doubt = nil, loadEndedEarly
 	}
 	return m
 }

@@ -303,6 +303,28 @@ func TestATimeWithoutProbesWidensTheShareOfFailures(t *testing.T) {
 	r.expect(t, map[string]string{"failed < 30%": "inconclusive 24.9% to 49", "failed < 55%": "pass"})
 }
 
+func TestEvenAShortStallWidensShareAndLatency(t *testing.T) {
+	r := newProbedRun(nil, breakage{"f", during{2000, 4000}})
+	r.expect(t, map[string]string{"failed < 1%": "pass", "latency.p99 < 100ms": "pass", "latency.max.f < 100ms": "pass"})
+	r.ops = slices.Delete(r.ops, 185, 215) // It spans the start of the fault.
+	r.expect(t, map[string]string{
+		"failed < 1%": "inconclusive 0% to 2.5%", "failed < 3%": "pass", "failed == 0": "pass", "failed.f < 5%": "inconclusive",
+		"latency.p99 < 100ms": "inconclusive", "latency.max.f < 100ms": "inconclusive", "latency.max < 400ms": "pass",
+		"latency.p90 < 2ms": "pass", "latency.max > 500us": "pass",
+	})
+}
+
+func TestFiguresOfRequestsAreOpenOnceTheLoadIsFull(t *testing.T) {
+	r := newProbedRun(nil, breakage{"early", during{1000, 3000}}, breakage{"late", during{8000, 11_000}})
+	r.ops = r.ops[:1000]
+	r.change(during{9000, 9100}, "", delay)
+	r.Events = append(r.Events, lab.Event{T: 10, Kind: lab.EventLoad, Text: lab.LoadFull})
+	r.expect(t, map[string]string{
+		"latency.p50.early < 1s": "pass", "failed.early < 1%": "pass", "latency.max.late < 200ms": "fail",
+		"latency.p50.late < 1s": "inconclusive", "failed.late < 1%": "inconclusive", "unanswered.late < 1%": "inconclusive",
+	})
+}
+
 func TestAnElectionCountsForTheFaultThatCostTheLeader(t *testing.T) {
 	run := func(lostAt float64) *probedRun {
 		r := newProbedRun(nil, breakage{"f", during{2000, 2200}})

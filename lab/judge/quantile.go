@@ -63,6 +63,8 @@ type latencies struct {
 	acked sampleList
 	hung  sampleList // They got no answer, so each was at least as slow as its wait.
 	late  sampleList // They got an error, but only after a wait.
+
+	skipped skippedProbes
 }
 
 // ofAcked returns a quantile of the acknowledged requests alone.
@@ -77,7 +79,13 @@ func (l *latencies) bound(q float64) (low, high float64) {
 		weight -= float64(late[0].weight)
 		late = late[1:]
 	}
-	return atWeight(q*weight, l.acked.sort(), late, l.hung.sort()), atWeight(q*weight, l.acked.sort(), late)
+	rank := q * (weight + l.skipped.count)
+	low = atWeight(min(weight, max(0, rank-l.skipped.count)), l.acked.sort(), late, l.hung.sort())
+	if rank <= weight {
+		return low, atWeight(rank, l.acked.sort(), late)
+	}
+	// At worst, a skipped probe would have waited out the stall, and then been as slow as the slowest one that was sent.
+	return low, l.skipped.longestStall + atWeight(weight, l.acked.sort(), late)
 }
 
 // boundQuantile returns the worse figure of several kinds of senders. With too few samples, the missing ones may have taken any time.

@@ -1,10 +1,7 @@
 package judge
 
 import (
-	"cmp"
 	"fmt"
-	"math"
-	"slices"
 
 	"github.com/etcdrill/etcdrill/lab"
 )
@@ -13,6 +10,8 @@ import (
 type shareRange struct {
 	low, high float64
 	doubt     string // It says why they differ.
+	// countsAsNone says that no request failed, and that the upper bound is only due to a short stall.
+	countsAsNone bool
 }
 
 const (
@@ -38,6 +37,8 @@ func boundShare(share shareRange, samples int) lab.Measurement {
 		if samples > 0 {
 			m.Estimate = &share.low
 		}
+	case share.countsAsNone:
+		m.Doubt, m.Resolution = share.doubt, usualScatter
 	case share.high > share.low:
 		m.Doubt = share.doubt
 	case share.high == 0: // The next request might have failed.
@@ -64,64 +65,7 @@ func (c *evaluation) measureFailures(_ lab.Quantity, p period) lab.Measurement {
 	share = c.allowForSkippedProbes(share, all, p)
 	m := boundShare(share, count.Sent)
 	m.Text = fmt.Sprintf("%s (%s)", share, describeCount(count))
-	return m
-}
-
-type probeCall struct {
-	at        float64
-	hasFailed bool
-}
-
-// probeTimes divides the time of a period, in seconds, by what the write probe that began each moment came to.
-type probeTimes struct {
-	all, failed        float64
-	stalled            float64 // etcdrill did not run then, so no probe stands for it.
-	calls, failedCalls int
-}
-
-func (c *evaluation) sumProbeTimes(calls []probeCall, p period) (times probeTimes) {
-	slices.SortFunc(calls, func(a, b probeCall) int { return cmp.Compare(a.at, b.at) })
-	interval := c.story.load().Probe.Seconds()
-	longestDelay := 2*interval + c.story.usualResolution()
-	for i := 1; i < len(calls); i++ {
-		gap := calls[i].at - calls[i-1].at
-		if !p.contains(calls[i].at - gap/2) { // It lies between two rounds.
-			continue
-		}
-		times.all += gap
-		times.calls++
-		if gap > longestDelay {
-			times.stalled += gap - interval
-			gap = interval
-		}
-		if calls[i-1].hasFailed {
-			times.failed += gap
-			times.failedCalls++
-		}
-	}
-	return times
-}
-
-// allowForSkippedProbes widens a share by what a busy machine has kept the probes from seeing. They may have been rarer
-// while requests failed, or absent for a while. Less than a twentieth of the period is the usual scatter of a sample.
-func (c *evaluation) allowForSkippedProbes(share shareRange, all *tally, p period) shareRange {
-	if c.story.load() == nil {
-		return share
-	}
-	times := c.sumProbeTimes(all.probeCalls, p)
-	if times.all == 0 {
-		return share
-	}
-	const usualScatter = 0.05
-	const doubt = "this machine was too busy to send all probes"
-	bias := times.failed/(times.all-times.stalled) - float64(times.failedCalls)/float64(times.calls)
-	if math.Abs(bias) > usualScatter {
-		share = shareRange{low: max(0, share.low+min(0, bias)), high: min(1, share.high+max(0, bias)), doubt: doubt}
-	}
-	if unseen := times.stalled / times.all; unseen > usualScatter {
-		share = shareRange{low: share.low * (1 - unseen), high: share.high*(1-unseen) + unseen, doubt: doubt}
-	}
-	return share
+	return c.allowForLoadEnd(m, p)
 }
 
 // measureThroughput counts the clients' writes by the time of their acknowledgement, while the clients were at work.
@@ -158,10 +102,7 @@ func (c *evaluation) measureThroughput(_ lab.Quantity, p period) lab.Measurement
 	if writes < lab.FewestSamples && length < longEnough {
 		m = lab.Measurement{Estimate: &rate, Doubt: "that is too short to tell"}
 	}
-	if c.full != nil && p.extent().End > *c.full {
-		m = lab.Measurement{Estimate: &rate, Doubt: "the load ended before the drill"}
-	}
 	m.Samples = writes
 	m.Text = fmt.Sprintf("%s (%s in %s)", lab.UnitPerSecond.Format(rate), lab.Counted(writes, "write"), lab.FormatSeconds(length, ""))
-	return m
+	return c.allowForLoadEnd(m, p)
 }

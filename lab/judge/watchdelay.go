@@ -36,7 +36,7 @@ func (c *evaluation) measureWatchDelay(q lab.Quantity, p period) lab.Measurement
 	if missing := len(delays.hung.samples); missing > 0 {
 		m.Text += fmt.Sprintf(", %s never delivered", lab.FormatCount(missing))
 	}
-	return m
+	return c.allowQuantileForLoadEnd(m, q, p)
 }
 
 // listDeliveries yields the writes that were acknowledged in a period, for each watcher that had started by then.
