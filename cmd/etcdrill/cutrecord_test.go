@@ -30,7 +30,11 @@ type storedRun struct {
 
 func unpackRun(t *testing.T) storedRun {
 	t.Helper()
-	const name = "suite/varied-20270104-031505-4882"
+	return unpackNamedRun(t, "suite/varied-20270104-031505-4882")
+}
+
+func unpackNamedRun(t *testing.T, name string) storedRun {
+	t.Helper()
 	dir := t.TempDir()
 	if out, err := exec.Command("tar", "-xf", releaseFile("stored-aa81ae3d.tar.gz"), "-C", dir, name).CombinedOutput(); err != nil {
 		t.Fatalf("%v: %s", err, out)
@@ -192,6 +196,27 @@ func TestSummaryNoticesARecordThatIsNotWhole(t *testing.T) {
 			}
 		}
 		s.write(name, whole)
+	}
+}
+
+func TestOnlyALimitOnRegressionsRestsOnAWholeBaseline(t *testing.T) {
+	today, baseline := unpackNamedRun(t, "suite"), unpackNamedRun(t, "suite/varied-20270104-031512-4884")
+	whole := unpackNamedRun(t, "suite/varied-20270104-031508-4883")
+	damaged := storedRun{t: t, dir: filepath.Join(filepath.Dir(baseline.dir), "damaged")}
+	if err := os.Rename(whole.dir, damaged.dir); err != nil {
+		t.Fatal(err)
+	}
+	damaged.write("events.ndjson", listCuts(damaged.read("events.ndjson"))["within a line"])
+	compare := func(flags ...string) (int, string) {
+		var said strings.Builder
+		args := []string{"report", today.dir, "--baseline", filepath.Dir(baseline.dir), "--out", t.TempDir()}
+		return root.Run(append(args, flags...), &said, &said), said.String()
+	}
+	if code, said := compare(); code != exit.Pass || !strings.Contains(said, "damaged") {
+		t.Errorf("without a limit: exit code %d: %s", code, said)
+	}
+	if code, said := compare("--max-regression", "20%"); code != exit.Trouble || !strings.Contains(said, "damaged") {
+		t.Errorf("with a limit: exit code %d: %s", code, said)
 	}
 }
 

@@ -258,6 +258,9 @@ func TestForceNewCluster(t *testing.T) {
 	}
 	before := b.status(t, "m1").Cluster
 	b.must(t, &action.ForceNewCluster{}, "member=m1")
+	if b.IsReplacing() {
+		t.Error("the judge would excuse a loss, although the step has ended")
+	}
 	b.Has(t, "kept", "yes")
 	b.counts(t, 1, 0)
 	if after := b.status(t, "m1"); after.Cluster != before {

@@ -137,7 +137,8 @@ func parseRegression(text string) (*float64, error) {
 	}
 	number, hasSign := strings.CutSuffix(text, "%")
 	percent, err := strconv.ParseFloat(number, 64)
-	if !hasSign || err != nil || percent < 0 || math.IsNaN(percent) || math.IsInf(percent, 0) {
+	isShare := percent >= 0 && !math.IsInf(percent, 0)
+	if !hasSign || err != nil || !isShare {
 		return nil, exit.Usagef("--max-regression %q: expected a share such as 20%%", text)
 	}
 	return new(percent / 100), nil
