@@ -211,7 +211,15 @@ type ProbeSample struct {
 	Return   float64 `json:"return"`
 	Why      string  `json:"why,omitempty"` // it doesn't hold
 	Answer   string  `json:"-"`
+	IsCut    bool    `json:"-"` // Answer is only the beginning of a longer one.
 }
+
+// LongestUsualTry is the time up to which a try of a probe, or the pause between two, counts as an instant.
+// The record has each longer try that has held.
+const LongestUsualTry = 250 * time.Millisecond
+
+// Seconds returns how long the try took.
+func (s ProbeSample) Seconds() float64 { return s.Return - s.Call }
 
 // Outcome is Why without its details, such as "status 503". It is empty if the probe holds.
 func (s ProbeSample) Outcome() string {

@@ -46,7 +46,7 @@ const (
 	EventAppLog     = "app-log"    // it has printed more: Host, Output (its last lines)
 	EventAppTTL     = "app-ttl"    // it got a longer lease than before: Host, Seconds
 	EventAppAnswer  = "app-answer" // etcd has answered it: Host, Text (AnswerWatch …)
-	EventProbe      = "probe"      // Sample: the first or the last one of a series with the same result
+	EventProbe      = "probe"      // Sample: the first or the last one of a series with the same result, or a slow one
 	EventLoad       = "load"       // load: Rate (ops/s), every second; Text for what happened to it, such as LoadFull
 	EventNote       = "note"       // Text
 	EventWarning    = "warning"    // Text: how the run differs from what the drill describes

@@ -260,11 +260,16 @@ func (s *set) Close() error {
 }
 
 // head keeps the beginning of what is written to it.
-type head struct{ text []byte }
+type head struct {
+	text  []byte
+	isCut bool
+}
 
 const maxAnswer = 1 << 20
 
 func (h *head) Write(p []byte) (int, error) {
-	h.text = append(h.text, p[:min(len(p), maxAnswer-len(h.text))]...)
+	room := maxAnswer - len(h.text)
+	h.text = append(h.text, p[:min(len(p), room)]...)
+	h.isCut = h.isCut || len(p) > room
 	return len(p), nil
 }

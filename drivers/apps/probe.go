@@ -52,7 +52,8 @@ func (s *set) newProbe(name string, spec lab.ProbeSpec) *probe {
 	return p
 }
 
-// repeat tries a target until ctx ends. Of each series of equal results it records the first and the last try.
+// repeat tries a target until ctx ends. Of each series of equal results it records the first and the last try,
+// and the slow ones that have held.
 func (p *probe) repeat(ctx context.Context, t target) {
 	record := func(s lab.ProbeSample) { p.set.Journal.Add(lab.Event{Kind: lab.EventProbe, Sample: &s}) }
 	var first, last lab.ProbeSample
@@ -64,7 +65,8 @@ func (p *probe) repeat(ctx context.Context, t target) {
 			}
 			break
 		}
-		if first.Probe == "" || now.Outcome() != last.Outcome() {
+		isSlow := now.Holds && now.Seconds() > lab.LongestUsualTry.Seconds()
+		if first.Probe == "" || now.Outcome() != last.Outcome() || isSlow {
 			if last != first {
 				record(last)
 			}
@@ -107,7 +109,7 @@ func (p *probe) try(ctx context.Context, t target) (lab.ProbeSample, error) {
 	}
 
 	s.Return = p.set.now()
-	s.Answer = string(p.set.redact(answer.text))
+	s.Answer, s.IsCut = string(p.set.redact(answer.text)), answer.isCut
 	switch {
 	case ctx.Err() != nil:
 		return s, ctx.Err()
@@ -134,7 +136,7 @@ func (p *probe) get(ctx context.Context, address []string, answer io.Writer) (wh
 	}
 	resp, err := p.client.Do(req)
 	if err == nil {
-		_, err = io.Copy(answer, io.LimitReader(resp.Body, maxAnswer))
+		_, err = io.Copy(answer, io.LimitReader(resp.Body, maxAnswer+1))
 		err = errors.Join(err, resp.Body.Close())
 	}
 

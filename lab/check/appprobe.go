@@ -73,6 +73,8 @@ func (c *Probe) try(ctx context.Context, e *lab.Env) error {
 	for _, s := range samples {
 		switch {
 		case !s.Holds && (c.Lacks == "" || !s.Answered):
+		case s.IsCut && c.dependsOnRest(s.Answer):
+			return fmt.Errorf("the answer of probe %s is longer than the 1 MiB that can be searched: let it print less", c.Name)
 		case !strings.Contains(s.Answer, c.Says), c.Lacks != "" && strings.Contains(s.Answer, c.Lacks):
 			s.Why = fmt.Sprintf("%.80q", strings.TrimSpace(s.Answer))
 		default:
@@ -98,4 +100,12 @@ func (c *Probe) try(ctx context.Context, e *lab.Env) error {
 		return &lab.Failure{What: "probe " + c.Name, Want: want, Got: strings.Join(seen, "; ")}
 	}
 	return nil
+}
+
+// dependsOnRest tells whether the beginning of an answer leaves it open if the whole one matches.
+func (c *Probe) dependsOnRest(beginning string) bool {
+	if c.Lacks != "" {
+		return !strings.Contains(beginning, c.Lacks)
+	}
+	return !strings.Contains(beginning, c.Says)
 }

@@ -213,7 +213,7 @@ func TestALeaseIsJudgedByWhatEtcdCanTell(t *testing.T) {
 				{Key: []byte("app/3"), Lease: 9, CreateRevision: 6, ModRevision: 6},
 			}
 		})
-		l.Apps = &ruleApp{leases: []int64{7, 8}}
+		l.Apps = &ruleApp{leases: []int64{7, 8, 9}}
 		l.fails("leased-keys", "app/2 had a lease")
 		l.then("one is back under its name").each(func(m *ruleMember) { m.Keys[2].Key = []byte("app/2") })
 		l.fails("leased-keys", "app/1 had a lease")

@@ -3,6 +3,7 @@ package check
 import (
 	"context"
 	"errors"
+	"fmt"
 	"path"
 	"slices"
 
@@ -14,7 +15,8 @@ import (
 )
 
 // LeasedKeys checks the keys that applications kept alive before the last fault. One that has gone with its lease must be back.
-// A new leased key under the same parent stands for one of them, because locks and elections name their keys after the lease.
+// A new leased key of the same application under the same parent stands for one of them, because locks and elections name their
+// keys after the lease. A key is only back once its new lease has been renewed.
 type LeasedKeys struct {
 	Deleted  bool `doc:"the keys were deleted, so they must come back even if their lease lives"`
 	Optional bool `json:",omitempty" doc:"also pass if the applications kept no leased key alive before the fault"`
@@ -36,9 +38,11 @@ func (c *LeasedKeys) Holds(ctx context.Context, e *lab.Env) error {
 	if err != nil {
 		return err
 	}
-	var keptAlive []int64
+	renewers := map[int64]string{}
 	for _, name := range names {
-		keptAlive = append(keptAlive, e.Apps.Find(name).Traffic.Usage().KeptAlive...)
+		for _, lease := range e.Apps.Find(name).Traffic.Usage().KeptAlive {
+			renewers[lease] = name
+		}
 	}
 
 	cli, err := etcd.Client(e.Cluster, findServing(ctx, e)...)
@@ -46,60 +50,80 @@ func (c *LeasedKeys) Holds(ctx context.Context, e *lab.Env) error {
 		return err
 	}
 	defer func() { _ = cli.Close() }()
-	lost, err := c.findLost(ctx, cli, before, keptAlive)
-	if len(lost) > 0 {
-		return lab.Failf("%s had a lease, and did not come back", lab.JoinFirst(lost, 3))
-	}
-	return err
+	return c.compare(ctx, cli, before, renewers)
 }
 
-func (c *LeasedKeys) findLost(ctx context.Context, cli *clientv3.Client, before int64, keptAlive []int64) (lost []string, _ error) {
-	if len(keptAlive) == 0 {
-		return nil, c.judgeNoLease()
+// compare takes the applications that have renewed each lease.
+func (c *LeasedKeys) compare(ctx context.Context, cli *clientv3.Client, before int64, renewers map[int64]string) error {
+	if len(renewers) == 0 {
+		return c.judgeNoLease()
 	}
 	then, unread := cli.Get(ctx, "", clientv3.WithPrefix(), clientv3.WithRev(before))
 	newer, err := cli.Get(ctx, "", clientv3.WithPrefix(), clientv3.WithMinModRev(before+1))
 	if err := errors.Join(err, unread); err != nil {
-		return nil, err
+		return err
 	}
-	if !slices.ContainsFunc(then.Kvs, func(kv *mvccpb.KeyValue) bool { return slices.Contains(keptAlive, kv.Lease) }) {
-		return nil, c.judgeNoLease()
+	keptAlive := slices.DeleteFunc(slices.Clone(then.Kvs), func(kv *mvccpb.KeyValue) bool { return renewers[kv.Lease] == "" })
+	if len(keptAlive) == 0 {
+		return c.judgeNoLease()
 	}
 
-	isBack := map[string]bool{}
+	leaseNow := map[string]int64{}
 	for _, kv := range newer.Kvs {
-		isBack[string(kv.Key)] = kv.Lease != 0
+		leaseNow[string(kv.Key)] = kv.Lease
 	}
-	successors := countNewKeys(then.Kvs, newer.Kvs, before)
-	for _, old := range then.Kvs {
-		if !slices.Contains(keptAlive, old.Lease) || isBack[string(old.Key)] {
+	successors := countNewKeys(then.Kvs, newer.Kvs, before, renewers)
+	var lost, unrenewed []string
+	for _, old := range keptAlive {
+		key := string(old.Key)
+		if renewers[leaseNow[key]] != "" {
 			continue
 		}
 		lease, err := cli.TimeToLive(ctx, clientv3.LeaseID(old.Lease))
 		if err != nil {
-			return nil, err
+			return err
 		}
-		switch parent := path.Dir(string(old.Key)); {
+		own, nobodys := keyGroup{parent: path.Dir(key), renewer: renewers[old.Lease]}, keyGroup{parent: path.Dir(key)}
+		switch {
+		case leaseNow[key] != 0:
+			unrenewed = append(unrenewed, lab.ShowKey(key))
 		case lease.TTL >= 0 && !c.Deleted:
-		case successors[parent] > 0:
-			successors[parent]--
+		case successors[own] > 0:
+			successors[own]--
+		case successors[nobodys] > 0:
+			successors[nobodys]--
+			unrenewed = append(unrenewed, lab.ShowKey(key))
 		default:
-			lost = append(lost, lab.ShowKey(string(old.Key)))
+			lost = append(lost, lab.ShowKey(key))
 		}
 	}
-	return lost, nil
+	return judgeReturn(lost, unrenewed)
 }
 
-// countNewKeys counts, for each parent, the leased keys that were created after a revision and have a new name.
-func countNewKeys(then, now []*mvccpb.KeyValue, revision int64) map[string]int {
+func judgeReturn(lost, unrenewed []string) error {
+	switch {
+	case len(lost) > 0:
+		return lab.Failf("%s had a lease, and did not come back", lab.JoinFirst(lost, 3))
+	case len(unrenewed) > 0:
+		return fmt.Errorf("%s came back, but no application has renewed the new lease yet: make `within` longer than its TTL",
+			lab.JoinFirst(unrenewed, 3))
+	}
+	return nil
+}
+
+// keyGroup names the keys that may stand for each other. renewer is empty if nobody has renewed their leases.
+type keyGroup struct{ parent, renewer string }
+
+// countNewKeys counts the leased keys that were created after a revision and have a new name.
+func countNewKeys(then, now []*mvccpb.KeyValue, revision int64, renewers map[int64]string) map[keyGroup]int {
 	existed := map[string]bool{}
 	for _, kv := range then {
 		existed[string(kv.Key)] = true
 	}
-	counts := map[string]int{}
+	counts := map[keyGroup]int{}
 	for _, kv := range now {
 		if kv.Lease != 0 && kv.CreateRevision > revision && !existed[string(kv.Key)] {
-			counts[path.Dir(string(kv.Key))]++
+			counts[keyGroup{parent: path.Dir(string(kv.Key)), renewer: renewers[kv.Lease]}]++
 		}
 	}
 	return counts

@@ -160,6 +160,12 @@ func TestKeysLeasesAndProbesAreComparedExactly(t *testing.T) {
 		}
 		leased("its lease lives", 0, "other", 8, 6).passes("leased-keys")
 		l.fails("leased-keys deleted=true")
+		leased("a new key whose lease nobody renews", -1, "app/2", 8, 6).cannotTell("leased-keys", "renewed the new lease")
+		leased("the same key, likewise", -1, "app/1", 8, 5).cannotTell("leased-keys", "renewed the new lease")
+		app.other = &ruleApp{leases: []int64{8}}
+		leased("another application has a new key", -1, "app/2", 8, 6).fails("leased-keys")
+		leased("it has taken over the same key", -1, "app/1", 8, 5).passes("leased-keys")
+		app.leases, app.other = []int64{7, 8}, nil
 		leased("it has a new key", -1, "app/2", 8, 6).passes("leased-keys")
 		leased("the same key", -1, "app/1", 8, 5).passes("leased-keys")
 		leased("an older sibling", -1, "app/2", 8, 5).fails("leased-keys")
@@ -174,6 +180,11 @@ func TestKeysLeasesAndProbesAreComparedExactly(t *testing.T) {
 		l.fails("probe name=p lacks=down", `no "down"`, "b: holds; c: ")
 		l.fails("probe name=p holds=any says=down", `"down" from any`)
 		l.passes("probe name=p holds=none lacks=up")
+		app.samples[0].IsCut = true
+		l.then("its answer is too long").cannotTell("probe name=p holds=any lacks=down", "1 MiB")
+		l.cannotTell("probe name=p holds=any says=down", "1 MiB")
+		l.passes("probe name=p holds=any says=up")
+		l.fails("probe name=p holds=any lacks=up")
 		l.Within = 50 * time.Millisecond
 		l.fails("probe name=p holds=any steady=1s", "has not held")
 		l.then("it can't be tried")
@@ -182,18 +193,31 @@ func TestKeysLeasesAndProbesAreComparedExactly(t *testing.T) {
 	})
 }
 
-// ruleApp is the only application of a drill.
+// ruleApp is the application of a drill, which may have one other.
 type ruleApp struct {
 	lab.Apps
 	lab.Traffic
 	leases  []int64
 	samples []lab.ProbeSample
 	broken  error
+	other   *ruleApp
 }
 
-func (a *ruleApp) Find(string) *lab.App                             { return &lab.App{Traffic: a} }
-func (a *ruleApp) Usage() lab.Usage                                 { return lab.Usage{KeptAlive: a.leases} }
-func (a *ruleApp) Select(context.Context, string) ([]string, error) { return []string{"app"}, a.broken }
+func (a *ruleApp) Usage() lab.Usage { return lab.Usage{KeptAlive: a.leases} }
+
+func (a *ruleApp) Find(name string) *lab.App {
+	if name == "other" {
+		return &lab.App{Traffic: a.other}
+	}
+	return &lab.App{Traffic: a}
+}
+
+func (a *ruleApp) Select(context.Context, string) ([]string, error) {
+	if a.other != nil {
+		return []string{"app", "other"}, a.broken
+	}
+	return []string{"app"}, a.broken
+}
 
 func (a *ruleApp) Probe(context.Context, string) ([]lab.ProbeSample, error) {
 	return a.samples, a.broken
