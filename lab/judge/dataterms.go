@@ -24,6 +24,20 @@ func (c *evaluation) measureAtFinalRead(n int) meter {
 	}
 }
 
+// allowForOverwritten drops the upper bound of a count of gone writes if a drill has put older data back without a record
+// of its revision. Then only a probe shows what is gone, because the clients overwrite their keys.
+func (c *evaluation) allowForOverwritten(count meter) meter {
+	return func(q lab.Quantity, p period) lab.Measurement {
+		m := count(q, p)
+		isUnrecordedRestore := func(s lab.StepReport) bool { return s.Kind == "do" && s.Name == "restore-alone" }
+		hasNoProbe := c.story.load() != nil && c.story.load().Probe == 0
+		if hasNoProbe && slices.ContainsFunc(c.story.steps, isUnrecordedRestore) {
+			m.AtMost, m.Doubt = nil, "the clients may have overwritten what restore-alone has dropped. Remove `probe: 0` from `load`"
+		}
+		return m
+	}
+}
+
 func countViolations(n int, format string, args ...any) lab.Measurement {
 	m := exactly(float64(n))
 	m.Text = fmt.Sprintf(format, args...)

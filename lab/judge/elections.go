@@ -15,6 +15,8 @@ type Leadership struct {
 
 	id      string
 	cluster string // A log line names no cluster, so this may be empty.
+	// isPolled says that only a status has shown it, so that it was elected some time before T.
+	isPolled bool
 }
 
 // isIn tells whether the leader may belong to a cluster. A restore creates a new one, whose terms begin again.
@@ -116,7 +118,7 @@ func (all leaderships) addAppliedTerms(statuses []polledStatus) leaderships {
 		if isKnown || isPast || st.Term <= bootstrapTerm {
 			continue
 		}
-		l := Leadership{T: st.T, Term: st.Term, cluster: st.Cluster}
+		l := Leadership{T: st.T, Term: st.Term, cluster: st.Cluster, isPolled: true}
 		if !st.isStale {
 			l.id = st.Leader
 		}
@@ -134,7 +136,7 @@ func (all leaderships) addUncommitted(statuses []polledStatus) leaderships {
 			return fitsMember && fitsTerm && l.isIn(st.Cluster)
 		}
 		if st.Leader != "" && !slices.ContainsFunc(all, mayBeSame) {
-			all = append(all, Leadership{T: st.T, id: st.Leader, cluster: st.Cluster})
+			all = append(all, Leadership{T: st.T, id: st.Leader, cluster: st.Cluster, isPolled: true})
 		}
 	}
 	return all

@@ -6,6 +6,7 @@ import (
 	"math"
 	"slices"
 	"sort"
+	"time"
 
 	"github.com/etcdrill/etcdrill/lab"
 )
@@ -140,10 +141,9 @@ func (h *history) sentIn(p period) iter.Seq2[int32, Request] {
 	}
 }
 
-// listElections returns the leaders that were elected in a period. Those right after a fault count for it,
+// listElectionSpans returns the times in which an election counts for a period. Those right after a fault count for it,
 // because a member that comes back may cause an election. So does the successor of a leader that was lost in the period.
-func (c *evaluation) listElections(p period) (elected []Leadership) {
-	leaders := c.story.roles.Leaders
+func (c *evaluation) listElectionSpans(p period) (spans []lab.Span) {
 	for _, span := range p.spans {
 		nextChange := c.story.findNextChange(span.End)
 		if p.kind == lab.PeriodFault {
@@ -152,7 +152,18 @@ func (c *evaluation) listElections(p period) (elected []Leadership) {
 		if p.kind != lab.PeriodBefore {
 			span.End = max(span.End, min(c.findSuccession(span), nextChange))
 		}
-		for _, l := range leaders[min(1, len(leaders)):] {
+		spans = append(spans, span)
+	}
+	return spans
+}
+
+// listSuccessors returns all leaders but the first.
+func (s *story) listSuccessors() []Leadership { return s.roles.Leaders[min(1, len(s.roles.Leaders)):] }
+
+// listElections returns the leaders that were first seen in a period.
+func (c *evaluation) listElections(p period) (elected []Leadership) {
+	for _, span := range c.listElectionSpans(p) {
+		for _, l := range c.story.listSuccessors() {
 			if l.T >= span.Start && l.T <= span.End {
 				elected = append(elected, l)
 			}
@@ -177,15 +188,32 @@ func (s *story) findNextChange(after float64) float64 {
 	return next
 }
 
-// countElectionsIn allows for each election that the record may have missed.
+// longestPollDelay is how long after an election a status shows it.
+const longestPollDelay = 500 * time.Millisecond
+
+// countElectionsIn allows for each election that the record may have missed, or may have seen too late.
 func (c *evaluation) countElectionsIn(p period) *lab.ElectionCount {
 	all := c.story.elections
 	if all == nil || p.name == "" {
 		return all
 	}
-	count := &lab.ElectionCount{AtLeast: len(c.listElections(p))}
+	spans := c.listElectionSpans(p)
+	var certain, possible int
+	for _, l := range c.story.listSuccessors() {
+		when := lab.Span{Start: l.T, End: l.T}
+		if l.isPolled {
+			when.Start -= c.story.run.Drill.Cluster.Long(longestPollDelay).Seconds()
+		}
+		if slices.ContainsFunc(spans, func(span lab.Span) bool { return span.Start <= when.Start && when.End <= span.End }) {
+			certain++
+		}
+		if slices.ContainsFunc(spans, func(span lab.Span) bool { return overlaps(span, when) }) {
+			possible++
+		}
+	}
+	count := &lab.ElectionCount{AtLeast: certain}
 	if all.AtMost != nil {
-		count.AtMost = new(count.AtLeast + *all.AtMost - all.AtLeast)
+		count.AtMost = new(possible + *all.AtMost - all.AtLeast)
 	}
 	return count
 }

@@ -212,7 +212,7 @@ func TestCoarseProbesWidenTheRange(t *testing.T) {
 
 func TestRareTriesOfAProbeProveNoAbsence(t *testing.T) {
 	for every, want := range map[time.Duration]string{100 * time.Millisecond: "pass none", 5 * time.Second: "inconclusive under 5.00s"} {
-		r := newProbedRun(nil).add(lab.Event{T: 1, Kind: lab.EventProbe, Sample: &lab.ProbeSample{Probe: "p", Holds: true, Return: 1}})
+		r := newProbedRun(nil).add(lab.Event{T: 1, Kind: lab.EventProbe, Sample: &lab.ProbeSample{Probe: "p", Holds: true, Call: 1, Return: 1}})
 		r.Events[0].Run.Drill.Probes = map[string]lab.ProbeSpec{"p": {Every: every}}
 		r.expect(t, map[string]string{"outage.p == 0s": want, "overlap.p == 0s": want})
 	}
@@ -336,4 +336,33 @@ func TestAnElectionCountsForTheFaultThatCostTheLeader(t *testing.T) {
 	}
 	run(2.1).expect(t, map[string]string{"elections.f == 0": "fail 1", "new-leader.f < 3s": "fail 5.00s"})
 	run(6).expect(t, map[string]string{"elections.f == 0": "pass 0"})
+}
+
+func TestAnElectionThatOnlyAStatusShowsMayBelongToTheStepBefore(t *testing.T) {
+	r := newProbedRun(nil)
+	r.addStep("a", during{3000, 3050})
+	r.addStep("b", during{3051, 3200})
+	r.addStep("quiet", during{5000, 6000})
+	r.addLeader(0, "m1", 2)
+	r.addLeader(3.1, "m2", 3)
+	for _, e := range r.Events {
+		if e.Status != nil {
+			e.Status.ID, e.Status.Leader = e.Status.Name, e.Status.Name
+		}
+	}
+	r.expect(t, map[string]string{
+		"elections == 1": "pass", "elections.a == 0": "inconclusive", "elections.b == 0": "inconclusive", "elections.quiet == 0": "pass",
+	})
+}
+
+func TestWithoutAProbeNothingShowsWhatARestoreByHandHasDropped(t *testing.T) {
+	for probe, want := range map[time.Duration]string{0: "inconclusive", 10 * time.Millisecond: "pass"} {
+		r := newProbedRun(nil)
+		r.readBack()
+		r.Events[0].Run.Drill.Load.Probe = probe
+		r.Events = append(r.Events,
+			lab.Event{T: 3, Kind: lab.EventStep, Step: "1", StepKind: "do", Name: "restore-alone"},
+			lab.Event{T: 4, Kind: lab.EventDone, Step: "1", Verdict: pass})
+		r.expect(t, map[string]string{"lost == 0": want, "undone == 0": want})
+	}
 }

@@ -2,10 +2,8 @@ package judge
 
 import (
 	"cmp"
-	"fmt"
 	"maps"
 	"slices"
-	"time"
 
 	"github.com/etcdrill/etcdrill/lab"
 	"github.com/etcdrill/etcdrill/lab/drill"
@@ -46,6 +44,38 @@ type streak struct {
 	ended       bool // by a try that failed
 }
 
+// listTries returns the recorded tries of a probe.
+func listTries(events []lab.Event, probe string) (tries []lab.ProbeSample) {
+	for _, e := range events {
+		if e.Sample != nil && e.Sample.Probe == probe {
+			tries = append(tries, *e.Sample)
+		}
+	}
+	return tries
+}
+
+// listStreaks returns them in the order of their first answers, and the end of the last try. now is as in readProbes.
+func listStreaks(tries []lab.ProbeSample, now float64) (streaks []*streak, end float64) {
+	current, end := map[string]*streak{}, now
+	for _, s := range tries {
+		switch end = max(end, s.Return); {
+		case s.Holds && current[s.Target] == nil:
+			current[s.Target] = &streak{first: s, last: s}
+			streaks = append(streaks, current[s.Target])
+		case s.Holds:
+			current[s.Target].last = s
+		case current[s.Target] != nil:
+			current[s.Target].ended = true
+			delete(current, s.Target)
+		}
+	}
+	for _, s := range current {
+		s.last.Call = max(s.last.Call, now)
+	}
+	slices.SortStableFunc(streaks, func(a, b *streak) int { return cmp.Compare(a.first.Return, b.first.Return) })
+	return streaks, end
+}
+
 // readProbes finds the outages and overlaps of the drill's probes. now is the time of a run that is not over, else 0.
 func readProbes(d *lab.Drill, events []lab.Event, now float64) []lab.ProbeReport {
 	if d == nil {
@@ -53,28 +83,7 @@ func readProbes(d *lab.Drill, events []lab.Event, now float64) []lab.ProbeReport
 	}
 	var out []lab.ProbeReport
 	for _, name := range slices.Sorted(maps.Keys(d.Probes)) {
-		var streaks []*streak
-		current, end := map[string]*streak{}, now
-		for _, e := range events {
-			s := e.Sample
-			if s == nil || s.Probe != name {
-				continue
-			}
-			switch end = max(end, s.Return); {
-			case s.Holds && current[s.Target] == nil:
-				current[s.Target] = &streak{first: *s, last: *s}
-				streaks = append(streaks, current[s.Target])
-			case s.Holds:
-				current[s.Target].last = *s
-			case current[s.Target] != nil:
-				current[s.Target].ended = true
-				delete(current, s.Target)
-			}
-		}
-		for _, s := range current {
-			s.last.Call = max(s.last.Call, now)
-		}
-		slices.SortStableFunc(streaks, func(a, b *streak) int { return cmp.Compare(a.first.Return, b.first.Return) })
+		streaks, end := listStreaks(listTries(events, name), now)
 		p := lab.ProbeReport{Name: name, Held: len(streaks) > 0, Outages: findProbeOutages(streaks, end)}
 		if p.Held {
 			p.FirstHeld = streaks[0].first.Return
@@ -147,65 +156,4 @@ func (s *story) findProbe(name string) lab.ProbeReport {
 		return s.probes[i]
 	}
 	return lab.ProbeReport{Name: name}
-}
-
-// measureProbeOutage has gaps from one answer to the next, which may be longer than the outage between them.
-func (c *evaluation) measureProbeOutage(q lab.Quantity, p period) lab.Measurement {
-	probe := c.story.findProbe(q.Of)
-	m, blur := c.measureProbeSpans(probe, probe.Outages, p)
-	m.AtLeast = max(m.AtLeast-blur, min(m.AtLeast, instant))
-	return describeProbeSpan(m)
-}
-
-// measureOverlap has only what is certain, and the overlap may have been longer.
-func (c *evaluation) measureOverlap(q lab.Quantity, p period) lab.Measurement {
-	probe := c.story.findProbe(q.Of)
-	if !probe.Exclusive {
-		return notMeasured("no expectation is about overlaps of probe %s", q.Of)
-	}
-	m, blur := c.measureProbeSpans(probe, probe.Overlaps, p)
-	if m.AtMost != nil && m.AtLeast > 0 {
-		*m.AtMost += blur
-	}
-	return describeProbeSpan(m)
-}
-
-// longestUsualPause is the `every` up to which the figures of a probe count as exact. `etcdrill test` uses it for commands.
-const longestUsualPause = 250 * time.Millisecond
-
-// measureProbeSpans returns the longest of a probe's spans in a period. blur is by how much rare tries may have missed its ends.
-func (c *evaluation) measureProbeSpans(probe lab.ProbeReport, spans []lab.Span, p period) (m lab.Measurement, blur float64) {
-	switch {
-	case !probe.Held:
-		return notMeasured("probe %s never held", probe.Name), 0
-	case p.name != "" && p.kind != lab.PeriodBefore && probe.FirstHeld > p.extent().Start:
-		return notMeasured("probe %s had not held yet when %s was injected: wait for it with `check: probe`", probe.Name, p.name), 0
-	}
-	d := c.story.run.Drill
-	every := d.Probes[probe.Name].Every.Seconds()
-	longest, isOpen := lab.FindLongestSpan(spans, c.listAsFaults(p), p.name)
-	m = lab.Measurement{AtLeast: longest, Resolution: d.Cluster.Long(longestUsualPause).Seconds()}
-	if every > m.Resolution {
-		blur = 2 * every
-		m.Doubt = fmt.Sprintf("lower `every` of probe %s to measure more finely", probe.Name)
-	}
-	switch {
-	case isOpen:
-	case longest == 0:
-		m.AtMost = &every
-	default:
-		m.AtMost = &longest
-	}
-	return m, blur
-}
-
-func describeProbeSpan(m lab.Measurement) lab.Measurement {
-	switch {
-	case m.Unknown != "":
-	case m.AtMost == nil:
-		m.Text = m.Length().String() + ", still ongoing at the end"
-	case m.IsNone():
-		m.Text = "none"
-	}
-	return m
 }

@@ -111,12 +111,16 @@ func TestProbesOverlapOnlyIfThatIsCertain(t *testing.T) {
 		return r.measured() + ruletest.Show(r.judge().Probes)
 	}
 	const alone = "overlap.p == 0s"
-	check("a handover", measure("a+ 1 2, a+ 3 5, b+ 4 5, a- 6 7, b+ 6 7", alone, "outage.p == 0s"), "!fail")
+	check("a handover", measure("a+ 1 2, a+ 3 5, b+ 4 5, a- 6 7, b+ 6 7", alone, "outage.p == 0s"), "!is fail")
 	check("an instant", measure("a+ 1 2, b+ 2 3, a+ 3 4, b- 5 6", alone), "is fail", "End:3.001")
-	check("a slow answer", measure("a+ 2 3, b+ 1 4, a+ 5 6, b- 5 6", alone), "is pass")
+	check("a slow answer", measure("a+ 2 3, b+ 1 4, a+ 5 6, b- 5 6", alone), "is inconclusive")
+	check("a quick handover", measure("a+ 1 1, a+ 3 3.02, b+ 3 3.02, a- 3.1 3.1, b+ 6 6", alone, "outage.p == 0s"), "!fail", "!inconclusive")
+	check("slow tries hide an overlap", measure("b- 1 1, a+ 1 1.8, a+ 3 3.8, b+ 3.1 3.9, a- 3.9 3.9, b+ 6 6.8", alone), "is inconclusive")
+	check("a hang that ends well", measure("a+ 1 1, a+ 3 6, a+ 7 7", "outage.p.f < 1s", "outage.p == 0s"), "!pass")
+	check("another target held meanwhile", measure("a+ 1 1, b+ 1 1, a+ 3 6, a+ 7 7, b+ 7 7", "outage.p == 0s"), "is pass")
 	check("both to the end", measure("a+ 1 2, b+ 2 3, a+ 5 6, b+ 6 7", "overlap.p < 9s"), "is inconclusive")
 	check("one gives up", measure("a+ 1 2, b+ 2 3, a+ 5 6, b+ 6 7, a- 7 8", "overlap.p < 9s"), "is pass")
-	check("a gap", measure("a+ 1 2, a- 3 4, a+ 5 6", "outage.p.f < 4s", "outage.p.g < 9s", "outage.q < 9s"), "4s is fail", "!pass")
+	check("a gap", measure("a+ 2 2, a- 3 4, a+ 5 6", "outage.p.f < 4s", "outage.p.g < 9s", "outage.q < 9s"), "4s is fail", "!pass")
 	check("an open gap", measure("a+ 2 3, a- 4 5", "outage.p < 9s", "outage.p.f < 9s"), "is inconclusive", "had not held yet")
 
 	r := newRuleRun(t, "exits == 1", "exits.a == 0", "exits.c == 0")
