@@ -14,7 +14,7 @@ import (
 type Backup struct {
 	lab.Zeros
 	Backup string   `zero:"no" doc:"backup name or label, or latest; all its parts must be valid"`
-	Live   string   `oneof:"true false" zero:"no" doc:"whether the lab's data, configuration and members now match the backup: true or false"`
+	Live   string   `oneof:"true false" zero:"no" doc:"whether the lab's keys, users, roles, configuration and members now match the backup: true or false"`
 	Served string   `oneof:"true false" zero:"no" doc:"whether the cluster was working when it was saved: true or false"`
 	Lacks  []string `doc:"strings that the list of missing parts must contain; []: no part may be missing"`
 	Before string   `zero:"no" doc:"the operation for which etcdrill saved it"`
@@ -70,11 +70,20 @@ func (s *Backup) Holds(ctx context.Context, e *lab.Env) error {
 	if !given {
 		return nil
 	}
-	d, err := backup.Diff{Kind: backup.OfHosts, Store: s.Store}.ToRestore(ctx, e, found.Name)
+	differences, err := s.listDifferences(ctx, e, found.Name)
 	if err != nil {
 		return err
 	}
-	return sameAsLive("backup "+found.Name, d.Lines(), want)
+	return sameAsLive("backup "+found.Name, differences, want)
+}
+
+func (s *Backup) listDifferences(ctx context.Context, e *lab.Env, name string) ([]string, error) {
+	diff := backup.Diff{Kind: backup.OfHosts, Store: s.Store}
+	d, err := diff.ToRestore(ctx, e, name)
+	if lines := d.Lines(); err != nil || len(lines) > 0 {
+		return lines, err
+	}
+	return diff.BesideKeys(ctx, e, name)
 }
 
 // countStored opens a store, and counts what there is of a kind unless want is

@@ -4,6 +4,8 @@ import (
 	"os"
 	"testing"
 
+	clientv3 "go.etcd.io/etcd/client/v3"
+
 	"github.com/etcdrill/etcdrill/lab"
 	"github.com/etcdrill/etcdrill/lab/action"
 	"github.com/etcdrill/etcdrill/lab/backup"
@@ -28,6 +30,14 @@ func TestBackup(t *testing.T) {
 	b.fails(t, "want 0, got 1", &check.Backup{}, "stored=0")
 	b.fails(t, "saved by etcdrill before restore", &check.Backup{}, "backup=one", "before=restore")
 	b.fails(t, "lacks: want m1", &check.Backup{}, "backup=one", "lacks=m1")
+	b.do(t, &action.Etcdctl{}, "args=role,add,reader")
+	b.fails(t, "- role reader", &check.Backup{}, "backup=one", "live=true")
+	b.do(t, &action.Etcdctl{}, "args=role,delete,reader")
+	lease, err := b.cli.Grant(t.Context(), 600)
+	must(t, err)
+	_, err = b.cli.Put(t.Context(), "Gabon", "Bona nit", clientv3.WithLease(lease.ID))
+	must(t, err)
+	b.fails(t, "- lease of Gabon", &check.Backup{}, "backup=one", "live=true")
 	if _, err := b.cli.Put(t.Context(), "Gabon", "Ambolo"); err != nil {
 		t.Fatal(err)
 	}
