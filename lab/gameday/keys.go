@@ -69,6 +69,11 @@ func (r *Recovered) judgeKeys(keys keyspace.Account, a *lab.Acceptance) bool {
 		return false
 	}
 
+	if expiring := keys.Expiring; expiring.Count > 0 {
+		a.NotChecked = append(a.NotChecked, fmt.Sprintf(
+			"who gave a lease to %s that had none, such as %s. If your applications did, name the prefix with --routine",
+			lab.Counted(expiring.Count, "key"), strings.Join(expiring.Examples, ", ")))
+	}
 	lost := keys.Unexplained
 	which := fmt.Sprintf("%s, such as %s", lab.Counted(lost.Count, "key"), strings.Join(lost.Examples, ", "))
 	switch {

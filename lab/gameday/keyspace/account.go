@@ -41,6 +41,8 @@ type Account struct {
 	Newer       int // keys that were lost by going back
 	Unexplained lab.KeyClass
 	Doubtful    int // of those, clients may have deleted so many
+	// Expiring are the keys that had no lease and have one now, so that they may be about to go.
+	Expiring lab.KeyClass
 }
 
 // judgement is an account in the making.
@@ -99,6 +101,10 @@ func (e *Evidence) isShortLived(key string) bool {
 }
 
 func (j *judgement) addPresent(key string, was, now version) {
+	if was.lease == 0 && now.lease != 0 && !j.isShortLived(key) {
+		j.Expiring.Count++
+		j.Expiring.Examples = addExamples(j.Expiring.Examples, key)
+	}
 	switch {
 	case now.sum == was.sum:
 		j.Same++
@@ -193,6 +199,7 @@ func (j *judgement) listClasses() {
 		delete(j.classes, lab.KeysNewer)
 	}
 	j.Unexplained.Examples = showKeys(j.Unexplained.Examples)
+	j.Expiring.Examples = showKeys(j.Expiring.Examples)
 
 	for _, name := range []string{lab.KeysUnchanged, lab.KeysWritten, lab.KeysNewer, lab.KeysExpired, lab.KeysRoutine, lab.KeysUnexplained} {
 		if c := j.classes[name]; c.Count > 0 {

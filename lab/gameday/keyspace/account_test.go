@@ -142,3 +142,11 @@ func TestOnlyAnEarlierStateOfTheSameClusterIsItsOwn(t *testing.T) {
 		t.Errorf("a cluster without lasting keys: %+v", a)
 	}
 }
+
+func TestAPermanentKeyThatHasGotALeaseMayBeAboutToGo(t *testing.T) {
+	const past = "a/# config @lock routine/1"
+	e := Evidence{Before: play(past), After: play(past, "@config @lock @routine/1"), Routine: []string{"routine/"}}
+	if got := e.Judge().Expiring; got.Count != 1 || got.Examples[0] != "config" {
+		t.Errorf("got %+v, want only config", got)
+	}
+}
