@@ -183,7 +183,10 @@ func (r *Reader) Scalar(n ast.Node) (text string, ok bool) {
 	case *ast.TagNode:
 		r.Bad(n, "the tag %s isn't known here: write the value without it", n.Start.Value)
 		return "", false
-	case *ast.MappingNode, *ast.MappingValueNode, *ast.SequenceNode, *ast.AnchorNode:
+	case *ast.MappingNode, *ast.MappingValueNode:
+		r.Bad(n, "expected a single value; a text with a colon needs quotes")
+		return "", false
+	case *ast.SequenceNode, *ast.AnchorNode:
 		r.Bad(n, "expected a single value")
 		return "", false
 	}
