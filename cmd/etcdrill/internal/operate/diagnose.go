@@ -84,7 +84,7 @@ func (a commands) aimFixes(findings []diagnosis.Finding, recovering lab.Advice) 
 // endDiagnosis says how to go on with a cluster that is not known to be healthy, and returns the exit code. recovering is nil
 // if recover has no way to it.
 func (a commands) endDiagnosis(d diagnosis.Diagnosis, recovering *lab.Advice, again lab.Advice) error {
-	if cause, found := findCause(d.Findings); found && !a.Quiet && !a.JSON() {
+	if cause, found := findCause(a.mergeFindings(d.Findings)); found && !a.Quiet && !a.JSON() {
 		fmt.Fprintln(a.Err)
 		if d.Verdict == lab.Fail && recovering != nil {
 			writeCause(a.Err, cause)
@@ -185,10 +185,8 @@ func (a commands) writeDiagnosis(w io.Writer, d diagnosis.Diagnosis) {
 	if d.Verdict == lab.Pass {
 		cli.PrintColumns(w, "", 0, lab.Printable(cmp.Or(d.Describe(), "No problem found; there is no etcd to check.")))
 	}
-	for _, f := range d.Findings {
+	for _, f := range a.mergeFindings(d.Findings) {
 		cli.PrintAdvice(w, string(f.Urgency), 8, a.describeFinding(f))
-		for _, command := range f.Fix {
-			fmt.Fprintf(w, "          %s\n", lab.Printable(command.String()))
-		}
+		cli.PrintFix(w, 10, f.Fix)
 	}
 }
