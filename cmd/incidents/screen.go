@@ -111,7 +111,8 @@ type finding struct {
 func newFinding(text, fix string) finding {
 	// What etcdrill only quotes from etcd is no finding of its own.
 	f := finding{text: regexp.MustCompile(`etcd says:|Its log ends with:`).Split(screen(text).flatten(), 2)[0]}
-	for line := range strings.Lines(fix) {
+	unwrapped := regexp.MustCompile(`\n +#   `).ReplaceAllString(fix, " ")
+	for line := range strings.Lines(unwrapped) {
 		f.fix = append(f.fix, strings.TrimSpace(line))
 	}
 	return f
@@ -122,7 +123,7 @@ func (s screen) listFindings() (findings []finding) {
 	for _, match := range entry.FindAllStringSubmatch(string(s.last()), -1) {
 		findings = append(findings, newFinding(match[1], match[2]))
 	}
-	if refusal := findGroup(`and changes nothing\.\n((?:  \S.*\n)+)`, string(s.last())); refusal != "" {
+	if refusal := findGroup(`and changes nothing\.\n((?:  \S.*\n)+)`, string(s)); refusal != "" {
 		findings = append(findings, finding{text: screen(refusal).flatten()})
 	}
 	return findings

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"io"
 	"slices"
+	"strings"
 
 	"github.com/etcdrill/etcdrill/lab"
 	"github.com/etcdrill/etcdrill/lab/drill"
@@ -36,16 +37,19 @@ func GroupHosts[T any](findings []T, hostOf func(T) string, areEqual func(a, b T
 
 // PrintFix prints lines that can be pasted. Only comments are wrapped, and their further lines are indented after the #.
 func PrintFix(w io.Writer, column int, fix []lab.Advice) {
-	const continued = "#   "
+	indent := strings.Repeat(" ", column)
 	for _, advice := range fix {
+		text := lab.Printable(advice.String())
 		if advice.Place != lab.PlaceNone {
-			fmt.Fprintf(w, "%*s%s\n", column, "", lab.Printable(advice.String()))
+			fmt.Fprintln(w, indent+text)
 			continue
 		}
-		lead := ""
-		for _, line := range drill.Wrap(lab.Printable(advice.String()), HelpWidth-column-len(continued)) {
-			fmt.Fprintf(w, "%*s%s%s\n", column, "", lead, line)
-			lead = continued
+
+		const continued = "#   "
+		lines := drill.Wrap(text, HelpWidth-column)
+		fmt.Fprintln(w, indent+lines[0])
+		for _, line := range drill.Wrap(strings.Join(lines[1:], " "), HelpWidth-column-len(continued)) {
+			fmt.Fprintln(w, indent+continued+line)
 		}
 	}
 }

@@ -22,12 +22,46 @@ func titleRefusal(a *incident.Assessment) string {
 	return "etcdrill has no repair for this, and changes nothing."
 }
 
-// writeRefusal writes a screen that has no plan.
+// writeRefusal writes a screen that has no plan. It leads with what a person must do. If that would scroll away, it ends with it too.
 func (s screen) writeRefusal(w io.Writer, a *incident.Assessment) {
-	s.writeAllFindings(w, a)
-	fmt.Fprintf(w, "\n%s\n", titleRefusal(a))
-
 	refusal, endsWithCommand := s.wordRefusal(a)
+	again := lab.Here(s.Repeating())
+
+	var reason, findings, next strings.Builder
+	writeReason(&reason, titleRefusal(a), refusal)
+	s.writeAllFindings(&findings, a)
+	if !endsWithCommand {
+		writeNext(&next, "Next:", onceDealtWith, again)
+	}
+	lead := findings.String()
+	rest := reason.String() + next.String()
+	if leadsWithRefusal(a) {
+		lead = reason.String() + findings.String()
+		rest = "\n" + next.String()
+	}
+
+	const linesBefore = 1 // "reading"
+	if linesBefore+countLines(lead+rest) <= screenLines {
+		fmt.Fprintln(w, strings.TrimRight(lead+rest, "\n"))
+		return
+	}
+
+	fmt.Fprint(w, lead, reason.String())
+	if cause, found := findCause(s.mergeFindings(listCauses(a))); found && !endsWithCommand {
+		s.writeFix(w, cause, s.labName, again)
+	} else {
+		fmt.Fprint(w, next.String())
+	}
+}
+
+// leadsWithRefusal is false if the first finding has the next step. That may be to save data or to stop a member, before
+// anything that the refusal asks for.
+func leadsWithRefusal(a *incident.Assessment) bool {
+	return a.Refusal != "" && (len(a.Findings) == 0 || !needsPerson(a.Findings[0]))
+}
+
+func writeReason(w io.Writer, title, refusal string) {
+	fmt.Fprintf(w, "\n%s\n", title)
 	for line := range strings.Lines(refusal) {
 		line = strings.TrimSuffix(line, "\n")
 		if strings.HasPrefix(line, " ") { // a command or a table
@@ -36,18 +70,14 @@ func (s screen) writeRefusal(w io.Writer, a *incident.Assessment) {
 			cli.PrintAdvice(w, "", 2, line)
 		}
 	}
+}
 
-	causes := a.Findings
-	if a.Refusal != "" { // The other findings advise the very repair that is refused.
-		causes = slices.DeleteFunc(slices.Clone(causes), func(f diagnosis.Finding) bool { return !needsPerson(f) })
+// listCauses leaves out the findings that advise the very repair that is refused.
+func listCauses(a *incident.Assessment) []diagnosis.Finding {
+	if a.Refusal == "" {
+		return a.Findings
 	}
-	switch cause, found := findCause(s.mergeFindings(causes)); {
-	case endsWithCommand:
-	case found:
-		s.writeFix(w, cause, s.labName, lab.Here(s.Repeating()))
-	default:
-		writeNext(w, "Next:", onceDealtWith, lab.Here(s.Repeating()))
-	}
+	return slices.DeleteFunc(slices.Clone(a.Findings), func(f diagnosis.Finding) bool { return !needsPerson(f) })
 }
 
 // wordRefusal also tells whether the last line is an advised command of ours.
