@@ -115,7 +115,7 @@ func visitAfterPauses(v visitedPod) {
 	_, err := p.patch(v.t.Context(), object, "/ephemeralcontainers", map[string]any{"ephemeralContainers": debuggers})
 	testenv.Must(v.t, err)
 
-	v.start = func(core.Container) core.ContainerState { return waitingFor("ContainerCreating") }
+	v.change(func() { v.start = func(core.Container) core.ContainerState { return waitingFor("ContainerCreating") } })
 	for range 3 {
 		for range 2 { // The second command finds that of the first still starting.
 			p, object := v.begin()
