@@ -205,16 +205,19 @@ func (r *Recovery) assessInterrupted(ctx context.Context, bare *lab.Cluster, ope
 		ending := &operation.Ending{Direction: direction, Table: recovery.Operations(), Access: access}
 		ending.ConfirmLoss = r.ConfirmLoss
 		offer, err := gate.Preview(ctx, r.lookEnv(c), ending)
+		if errors.As(err, new(*operation.NoReturnError)) {
+			continue
+		}
 		if err != nil {
 			return nil, err
 		}
 		plan := newPlan(offer)
 		plan.ends = &open
+		plan.Summary = "Roll it back"
 		plans = append(plans, plan)
 	}
 
 	plans[0].Summary = "Resume it"
-	plans[1].Summary = "Roll it back, if it is not past its point of no return"
 	plans[0].Code = cmp.Or(log.codeOf(open), plans[0].Code)
 	if open.Back {
 		plans = plans[1:]

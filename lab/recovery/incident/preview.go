@@ -2,6 +2,7 @@ package incident
 
 import (
 	"context"
+	"slices"
 	"strings"
 	"time"
 
@@ -70,7 +71,7 @@ func describe(options []plan.Option, previewed map[string]*Plan) (plans []*Plan)
 		offered := previewed[o.Key()]
 		offered.Summary = o.Summary
 		offered.usesSnapshot = o.UsesSnapshot()
-		offered.Caveat = strings.Join(o.Caveats, " ")
+		offered.Caveat = strings.Join(slices.Concat(offered.remarks, o.Caveats), " ")
 		for _, writes := range o.AlsoGivesUp {
 			offered.giveUp(writes)
 		}
@@ -150,6 +151,7 @@ func (p *planner) previewSide(ctx context.Context, keep []string, seconds int) (
 	offered := newPlan(gate.NewOffer(p.e.Cluster, side, planned))
 	offered.Seconds = p.estimate(seconds)
 	offered.Steps = side.ListSteps()
+	p.explainSide(offered, side.Decided())
 	return offered, plan.Preview{GivesUp: offered.GivesUp != ""}
 }
 
@@ -212,10 +214,11 @@ const catchUp = 5 * time.Minute
 
 // backup is nil if none is saved.
 func (p *planner) backup(name string) func(context.Context, *lab.Env) error {
-	if p.NoBackup || recovery.Operations().Find(name).OnlyStops || !backup.CanSaveBefore(name) {
+	kind := recovery.Operations().Find(name)
+	if p.NoBackup || kind.NoBackup != "" {
 		return nil
 	}
-	return backup.SaveBefore(name)
+	return backup.SaveBefore(kind)
 }
 
 // estimate adds the time for the data, which is copied about four times as fast as timeouts assume, and for kubelets.

@@ -280,10 +280,14 @@ func (a commands) writeStatus(c *lab.Cluster, look []lab.Status, servers []kube.
 }
 
 func (a commands) writeUnfinished(unfinished *operation.State) {
-	if unfinished != nil {
-		fmt.Fprintf(a.Out, "interrupted operation: %s. To continue: %s. To undo it: %s\n",
-			unfinished, a.Aim(lab.Etcdrill("resume")), a.Aim(lab.Etcdrill("rollback")))
+	if unfinished == nil {
+		return
 	}
+	undo := ""
+	if unfinished.NoReturn == "" {
+		undo = ". To undo it: " + a.Aim(lab.Etcdrill("rollback")).String()
+	}
+	fmt.Fprintf(a.Out, "interrupted operation: %s. To continue: %s%s\n", unfinished, a.Aim(lab.Etcdrill("resume")), undo)
 }
 
 // writeSystemPods prints how many Pods of the control plane work, and which don't.

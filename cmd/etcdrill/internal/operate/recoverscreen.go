@@ -162,9 +162,31 @@ func (s screen) writeCosts(w io.Writer, p *incident.Plan) {
 	if loss := p.DescribeLoss(); loss != "" {
 		cli.PrintAdvice(w, "  Data loss:", 14, loss)
 	}
+	s.writeServing(w, p.Serving)
 	if p.Seconds > 0 {
 		cli.PrintAdvice(w, "  Time:", 14, "roughly "+describeSeconds(p.Seconds))
 	}
+}
+
+// writeServing says how to keep the loss of a plan from growing while people decide.
+func (s screen) writeServing(w io.Writer, serving []incident.ServingHost) {
+	var hosts []string
+	var stops []lab.Advice
+	for _, h := range serving {
+		hosts = append(hosts, h.Host)
+		if !slices.ContainsFunc(stops, h.Stop.Equal) {
+			stops = append(stops, h.Stop)
+		}
+	}
+	if len(hosts) == 0 {
+		return
+	}
+	text := "Clients can still write to " + lab.JoinAll(hosts) + ". To stop that:"
+	if stops[0].Place != lab.PlaceCluster {
+		text = "Clients can still write to " + lab.JoinAll(hosts) + ". To stop that, there:"
+	}
+	cli.PrintAdvice(w, "  Serving:", 14, text)
+	cli.PrintFix(w, 14, s.AimAll(stops, s.labName))
 }
 
 // writeAllFindings has the commands for urgent findings only if there is no plan.
