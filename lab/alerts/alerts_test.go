@@ -2,6 +2,7 @@ package alerts
 
 import (
 	"cmp"
+	"context"
 	"errors"
 	"fmt"
 	"net/http"
@@ -22,6 +23,7 @@ func TestBothServersAreReadWithALogin(t *testing.T) {
 		fmt.Fprint(w, cmp.Or(map[string]string{
 			"/prom/api/v1/alerts":   `{"data": {"alerts": [{"state": "firing"}, {"state": "pending"}]}}`,
 			"/thanos/api/v1/alerts": `{"data": {"alerts": null}}`,
+			"/part/api/v1/alerts":   `{"data": {"alerts": []}, "warnings": ["a ruler is down"]}`,
 			"/am/api/v1/alerts":     `{"data": []}`,
 			"/am/api/v2/alerts":     `[{"status": {"state": "active"}}, {"status": {"state": "suppressed"}}]`,
 		}[r.URL.Path], "<html>"))
@@ -38,40 +40,71 @@ func TestBothServersAreReadWithALogin(t *testing.T) {
 	if got, err := (Source{URL: host + "/thanos", SecretFile: secret}).Read(t.Context()); err != nil || len(got) > 0 {
 		t.Errorf("null is not an empty list: %+v, %v", got, err)
 	}
-	for _, wrong := range []Source{{URL: host + "/prom"}, {URL: host + "/grafana", SecretFile: secret}} {
+	for _, wrong := range []Source{{URL: host + "/prom"}, {URL: host + "/grafana", SecretFile: secret},
+		{URL: host + "/part", SecretFile: secret}} {
 		if _, err := wrong.Read(t.Context()); err == nil {
 			t.Errorf("%s was read", wrong.URL)
 		}
 	}
 }
 
+// alertScene is a drill with a fault, whose source answers what the test says.
+type alertScene struct {
+	t      *testing.T
+	env    *lab.Env
+	alerts []Active
+	err    error
+}
+
+func newAlertScene(t *testing.T, before ...Active) *alertScene {
+	t.Parallel()
+	s := &alertScene{t: t, env: &lab.Env{Held: &lab.Held{}, LastFault: time.Now().Add(-time.Minute)}}
+	m := &Monitor{read: func(context.Context) ([]Active, error) { return s.alerts, s.err }}
+	m.update(before, nil, time.Time{})
+	s.env.Held.Put(Source{}.monitorName(), m)
+	return s
+}
+
+func (s *alertScene) answers(err error, alerts ...Active) *alertScene {
+	s.alerts, s.err = alerts, err
+	return s
+}
+
+func (s *alertScene) want(c Alert, verdict lab.Verdict) {
+	s.t.Helper()
+	if err := c.Holds(s.t.Context(), s.env); lab.VerdictOf(err) != verdict {
+		s.t.Errorf("%+v: %v, want %s", c, err, verdict)
+	}
+}
+
+func newAlert(name, state string) Active {
+	return Active{Labels: map[string]string{"alertname": name}, State: state}
+}
+
 func TestOnlyAlertsOfTheFaultCount(t *testing.T) {
-	alert := func(name, state string) Active {
-		return Active{Labels: map[string]string{"alertname": name}, State: state}
-	}
-	e := &lab.Env{Held: &lab.Held{}, LastFault: time.Now()}
-	m := &Monitor{}
-	e.Held.Put(Source{}.monitorName(), m)
-	want := func(c Alert, verdict lab.Verdict) {
-		t.Helper()
-		if err := c.Holds(t.Context(), e); lab.VerdictOf(err) != verdict {
-			t.Errorf("%+v: %v, want %s", c, err, verdict)
-		}
-	}
-	later := e.LastFault.Add(time.Second)
+	s := newAlertScene(t, newAlert("Watchdog", "firing"), newAlert("Disk", "pending"))
+	s.answers(nil, newAlert("Watchdog", "firing"), newAlert("Disk", "firing"), newAlert("Down", "pending")).want(Alert{}, lab.Fail)
+	s.answers(nil, newAlert("Down", "firing")).want(Alert{}, lab.Pass)
+	s.want(Alert{Name: "Other"}, lab.Fail)
+	s.want(Alert{Resolved: true}, lab.Fail)
+	s.answers(errors.New("no answer")).want(Alert{Resolved: true}, lab.Error)
+	s.answers(nil).want(Alert{Resolved: true}, lab.Pass)
+}
 
-	m.update([]Active{alert("Watchdog", "firing"), alert("Disk", "pending")}, nil, time.Time{})
-	m.update([]Active{alert("Watchdog", "firing"), alert("Disk", "firing"), alert("Down", "pending")}, nil, later)
-	want(Alert{}, lab.Fail)
+func TestAnAlertIsOnlyResolvedIfAWholeListLacksIt(t *testing.T) {
+	s := newAlertScene(t)
+	s.answers(errPartial, newAlert("Down", "firing")).want(Alert{}, lab.Pass)
+	s.answers(errPartial).want(Alert{Resolved: true}, lab.Error)
+	s.answers(nil, newAlert("Down", "suppressed")).want(Alert{Resolved: true}, lab.Fail)
+	s.answers(nil).want(Alert{Resolved: true}, lab.Pass)
+	s.answers(nil, newAlert("Down", "firing")).want(Alert{Resolved: true}, lab.Fail)
+}
 
-	m.update([]Active{alert("Down", "firing")}, nil, later)
-	want(Alert{}, lab.Pass)
-	want(Alert{Name: "Other"}, lab.Fail)
-	want(Alert{Resolved: true}, lab.Fail)
-
-	m.update(nil, errors.New("no answer"), later)
-	want(Alert{Resolved: true}, lab.Error)
-
-	m.update(nil, nil, later)
-	want(Alert{Resolved: true}, lab.Pass)
+func TestAnAlertBetweenTheLastPollAndTheFaultIsNotItsOwn(t *testing.T) {
+	s := newAlertScene(t)
+	early, skewed := newAlert("Early", "firing"), newAlert("Skewed", "firing")
+	early.ActiveAt = s.env.LastFault.Add(-500 * time.Millisecond).Format(time.RFC3339Nano)
+	skewed.ActiveAt = early.ActiveAt
+	s.answers(nil, early).want(Alert{}, lab.Fail)
+	s.answers(nil, early, skewed).want(Alert{Name: "Skewed"}, lab.Pass) // A poll after the fault lacked it.
 }

@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+	"time"
 )
 
 // Active is one set of labels for which a rule holds, as either API lists it.
@@ -16,7 +17,22 @@ type Active struct {
 	Name   string                 // of vmalert, whose older versions have no alertname label
 	State  string                 // of Prometheus
 	Status struct{ State string } // of Alertmanager
+
+	ActiveAt string // of Prometheus
+	StartsAt string // of Alertmanager
 }
+
+// since returns when the rule began to hold, on the source's clock. It is zero if the source doesn't say.
+func (a Active) since() time.Time {
+	since, _ := time.Parse(time.RFC3339Nano, cmp.Or(a.ActiveAt, a.StartsAt))
+	return since
+}
+
+// isMuted is true for an alert that is silenced or inhibited. Its rule still holds.
+func (a Active) isMuted() bool { return a.state() == "suppressed" }
+
+// errPartial comes with the alerts that a source has listed, if it may have more.
+var errPartial = errors.New("its list may be incomplete")
 
 // Grafana sends these alerts instead of a rule's own if its query returns nothing or fails.
 const (
@@ -62,7 +78,7 @@ const (
 
 func (a api) isAlertmanager() bool { return a == alertmanager || a == mimirAlertmanager }
 
-// Read lists the alerts.
+// Read lists the alerts. After an error there may be more.
 func (s Source) Read(ctx context.Context) ([]Active, error) {
 	_, active, err := s.findAPI(ctx)
 	return active, err
@@ -80,15 +96,19 @@ func (s Source) findAPI(ctx context.Context) (found api, active []Active, err er
 }
 
 func (s Source) readFrom(ctx context.Context, from api) (active []Active, err error) {
+	var warnings []string
 	if from.isAlertmanager() {
 		err = s.get(ctx, string(from)+"/alerts", &active)
 	} else {
-		_, err = s.getList(ctx, string(from)+"/alerts", "alerts", &active)
+		warnings, err = s.getList(ctx, string(from)+"/alerts", "alerts", &active)
 	}
 	if err != nil {
 		return nil, fmt.Errorf("can't read the alerts of %s: %w", s.URL, err)
 	}
-	return slices.DeleteFunc(active, Active.isInactive), nil
+	if len(warnings) > 0 {
+		err = fmt.Errorf("can't read all alerts of %s: %w: %.200q", s.URL, errPartial, warnings[0])
+	}
+	return slices.DeleteFunc(active, Active.isInactive), err
 }
 
 // getList reads a list of the Prometheus API. Its key must be there, but Thanos and vmalert send null for an empty one.

@@ -4,7 +4,6 @@ import (
 	"context"
 	"slices"
 	"strings"
-	"time"
 
 	"github.com/etcdrill/etcdrill/lab"
 )
@@ -23,26 +22,45 @@ func (*Alert) Doc() string { return "Check that an alert has fired since the las
 func (c *Alert) Holds(ctx context.Context, e *lab.Env) error {
 	m := c.Monitor(e)
 	if m == nil {
-		m = &Monitor{}
-		alerts, err := c.Read(ctx)
-		m.update(alerts, err, time.Now())
+		m = &Monitor{read: c.readAsFiring}
+	}
+	if m.poll(ctx); ctx.Err() != nil {
+		return ctx.Err()
 	}
 	firings, err := m.Since(e.LastFault)
-	if err != nil {
+	firings = slices.DeleteFunc(firings, func(f Firing) bool { return !f.IsNamed(c.Name) })
+	isAboutNow := c.Resolved || c.HasZero("resolved")
+	if err != nil && (isAboutNow || len(firings) == 0) {
 		return err
 	}
 
-	firings = slices.DeleteFunc(firings, func(f Firing) bool { return !f.IsNamed(c.Name) })
 	if len(firings) == 0 && (e.Held != nil || !c.Resolved) {
 		return lab.Failf("no new alert %s", strings.TrimSpace(c.Name+" has fired"))
 	}
-	if c.HasZero("resolved") && !slices.ContainsFunc(firings, func(f Firing) bool { return f.Resolved.IsZero() }) {
-		return lab.Failf("alert %q is resolved", firings[0].Name)
+	if c.HasZero("resolved") && !slices.ContainsFunc(firings, func(f Firing) bool { return f.Resolved.IsZero() && f.Muted.IsZero() }) {
+		return lab.Failf("alert %q is resolved or silenced", firings[0].Name)
 	}
 	for _, f := range firings {
-		if c.Resolved && f.Resolved.IsZero() {
+		switch {
+		case !c.Resolved || !f.Resolved.IsZero():
+		case !f.Muted.IsZero():
+			return lab.Failf("alert %q is silenced or inhibited, but not resolved", f.Name)
+		default:
 			return lab.Failf("alert %q is still firing", f.Name)
 		}
 	}
 	return nil
+}
+
+// readAsFiring is for a kept lab, which has no history. There an alert of any age counts, and a silenced one is not resolved.
+func (c *Alert) readAsFiring(ctx context.Context) ([]Active, error) {
+	alerts, err := c.Read(ctx)
+	for i := range alerts {
+		a := &alerts[i]
+		a.ActiveAt, a.StartsAt = "", ""
+		if c.Resolved && a.isMuted() {
+			a.State = "firing"
+		}
+	}
+	return alerts, err
 }

@@ -25,7 +25,7 @@ type rule struct {
 // could not be checked, and why an alert may not count within the limit. A limit of 0 is none.
 func (s Source) CheckRules(ctx context.Context, expected []string, limit time.Duration) (notes []string, err error) {
 	from, active, err := s.findAPI(ctx)
-	if err != nil {
+	if err != nil && !errors.Is(err, errPartial) {
 		return nil, err
 	}
 	for _, name := range expected {

@@ -88,7 +88,7 @@ func (a *AwaitAlerts) findMissing(firings []alerts.Firing, end time.Time) []stri
 		wanted = []string{""}
 	}
 	for _, f := range firings {
-		if cmp.Or(f.Resolved, end).Sub(f.Fired) >= steadyAlert {
+		if cmp.Or(f.Muted, f.Resolved, end).Sub(f.Fired) >= steadyAlert {
 			wanted = slices.DeleteFunc(wanted, f.IsNamed)
 		}
 	}
