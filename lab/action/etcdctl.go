@@ -41,7 +41,7 @@ func (c *Etcdctl) args() []string {
 func (c *Etcdctl) Do(ctx context.Context, e *lab.Env) error {
 	input := c.Input
 	if c.Password != "" {
-		secret, err := etcd.Password(e.Cluster, c.Password)
+		secret, err := etcd.GivePassword(e.Cluster, c.Password)
 		if err != nil {
 			return err
 		}

@@ -1,7 +1,10 @@
 package check_test
 
 import (
+	"errors"
+	"os"
 	"path"
+	"path/filepath"
 	"testing"
 	"time"
 
@@ -89,12 +92,11 @@ func TestCertificates(t *testing.T) {
 		b.holds(t, &check.Certificate{}, "member=m1")
 	})
 	t.Run("secrets", func(t *testing.T) {
-		b.holds(t, &check.Secrets{}, "passwords=one")
 		key, err := lab.ReadFile(t.Context(), m1.Host, path.Join(m1.Etcd.PKI, "server.key"))
 		if err != nil {
 			t.Fatal(err)
 		}
-		secret, err := etcd.Password(b.Cluster, "one")
+		secret, err := etcd.GivePassword(b.Cluster, "one")
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -107,6 +109,7 @@ func TestCertificates(t *testing.T) {
 		}{
 			{m1, "notes.txt", 0o600, key, "in key files alone"},
 			{m1, "open.key", 0o644, key, "others may read"},
+			{m1, "der.key", 0o644, []byte{0x30, 0x81, 0}, "others may read"},
 			{b.Nodes[1], "same.key", 0o600, key, "is the same as on m1"},
 			{b.Nodes[1], "data/notes", 0o600, append([]byte{0, 1}, secret...), "passwords one on m2"},
 		} {
@@ -122,6 +125,13 @@ func TestCertificates(t *testing.T) {
 			}
 		}
 		b.holds(t, &check.Secrets{}, "passwords=one")
+
+		outside, link := filepath.Join(t.TempDir(), "open"), filepath.Join(m1.Host.Dir(), "link.key")
+		must(t, errors.Join(os.WriteFile(outside, key, 0o600), os.Symlink(outside, link)))
+		b.holds(t, &check.Secrets{})
+		must(t, os.Chmod(outside, 0o644))
+		b.fails(t, "others may read", &check.Secrets{})
+		must(t, os.Remove(link))
 	})
 	t.Run("user", func(t *testing.T) {
 		b.holds(t, &check.User{}, "name=anybody", "may=both")

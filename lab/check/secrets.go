@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"path"
+	"slices"
 	"strings"
 
 	"github.com/etcdrill/etcdrill/lab"
@@ -21,7 +22,9 @@ type Secrets struct {
 	Passwords []string     `doc:"names of the passwords given to etcd, as in do: etcdctl"`
 }
 
-func (*Secrets) Doc() string { return "Find private keys and passwords that others can read" }
+func (*Secrets) Doc() string {
+	return "Find private keys (PEM, or named *.key) and passwords that others can read"
+}
 
 // ValidIn refuses a password that nothing uses, because no file could have it.
 func (s *Secrets) ValidIn(d *lab.Drill) error {
@@ -46,6 +49,10 @@ func (s *Secrets) Holds(ctx context.Context, e *lab.Env) error {
 	}
 	var secrets []string
 	for _, name := range s.Passwords {
+		isKeptLab := e.Held == nil // A drill's names were validated.
+		if isKeptLab && !etcd.WasPasswordGiven(e.Cluster, name) {
+			return fmt.Errorf("no password named %q was given to etcd in this lab, so no file could have it", name)
+		}
 		secret, err := etcd.Password(e.Cluster, name)
 		if err != nil {
 			return err
@@ -81,6 +88,12 @@ func checkKeys(ctx context.Context, m *lab.Node, owner map[[32]byte]string) erro
 	if err != nil {
 		return err
 	}
+	// These may also be links, or have another encoding than PEM.
+	named, err := find(ctx, m, "", "find", m.Host.Dir(), "!", "-type", "d", "(", "-name", "*.key", "-o", "-name", "key.pem", ")")
+	if err != nil {
+		return err
+	}
+	files = slices.Compact(slices.Sorted(slices.Values(append(files, named...))))
 	if len(files) == 0 {
 		if m.Etcd.PKI != "" {
 			return fmt.Errorf("could not look: no key was found below %s", m.Host.Dir())
@@ -101,7 +114,7 @@ func checkKeys(ctx context.Context, m *lab.Node, owner map[[32]byte]string) erro
 		}
 		owner[sum] = m.Name
 	}
-	open, err := find(ctx, m, "", append(append([]string{"find"}, files...), "(", "-perm", "-040", "-o", "-perm", "-004", ")")...)
+	open, err := find(ctx, m, "", append(append([]string{"find", "-L"}, files...), "(", "-perm", "-040", "-o", "-perm", "-004", ")")...)
 	if err != nil {
 		return err
 	}

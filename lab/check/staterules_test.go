@@ -197,7 +197,7 @@ func TestProcessesAndFilesAreReadFromTheHost(t *testing.T) {
 		l.Nodes[0].Etcd.PKI = "/pki"
 		l.then("keys must be there").cannotTell("secrets member=m1")
 		l.then("test and grep say no").m2.host.Broken = &lab.ExitError{Code: 1}
-		l.passes("secrets member=m2")
+		l.cannotTell("secrets member=m2") // For find, that is an error.
 		l.passes("file member=m2 path=a there=false")
 		l.then("they fail").m2.host.Broken = &lab.ExitError{Code: 2}
 		l.cannotTell("secrets member=m2")
@@ -209,6 +209,10 @@ func TestProcessesAndFilesAreReadFromTheHost(t *testing.T) {
 			m.host.Prints = map[string]string{"PRIVATE KEY": "a.key\nkey.pem\n"}
 			m.host.Files = map[string]string{"a.key": "secret", "key.pem": "secret"}
 		})
+		held := l.Held
+		l.then("a kept lab that never had the password").Held = nil
+		l.cannotTell("secrets member=m1 passwords=root", "no password named")
+		l.then("all have the same key").Held = held
 		l.sweep("secrets member=m1 passwords=root")
 		l.fails("secrets member=m1,m3", "the same as on m1")
 		l.then("a password in a log").m1.host.Prints["-rlaF"] = "etcd.log"

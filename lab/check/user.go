@@ -50,7 +50,7 @@ func (u *User) Holds(ctx context.Context, e *lab.Env) error {
 	}
 	secret := ""
 	if u.Password != "" {
-		if secret, err = etcd.Password(e.Cluster, u.Password); err != nil {
+		if secret, err = etcd.GivePassword(e.Cluster, u.Password); err != nil {
 			return err
 		}
 	}

@@ -15,7 +15,7 @@ import (
 // the follower takes its place back at once.
 type Wiretap struct {
 	lab.Zeros
-	Member  lab.Selector `default:"leader" zero:"no" doc:"member whose peer port to tap"`
+	Member  lab.Selector `default:"leader" zero:"no" doc:"member whose peer port to tap; only the leader sends writes there"`
 	With    string       `default:"none" oneof:"lab old new host plain none foreign expired server" doc:"certificate of the listener"`
 	Heard   bool         `doc:"the value of a client's write must be readable there"`
 	Refused bool         `doc:"the listener must be refused"`
@@ -58,6 +58,8 @@ func (w *Wiretap) Holds(ctx context.Context, e *lab.Env) error {
 	})
 	what := fmt.Sprintf("wiretap at %s by a client: %s", m.Name, w.With)
 	switch {
+	case err != nil && w.Member.Text != "leader":
+		return fmt.Errorf("could not look: %w. Only the leader sends writes to its peers, so tap that member", err)
 	case err != nil:
 		return fmt.Errorf("could not look: %w", err)
 	case !w.wantsHeard() && r.Accepted:
