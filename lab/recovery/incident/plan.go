@@ -17,6 +17,7 @@ type Plan struct {
 	GivesUp   string   `json:"gives_up,omitempty"` // the writes that clients lose by it
 	Caveat    string   `json:"caveat,omitempty"`   // what else to know before it is confirmed
 	NoUndo    string   `json:"no_undo,omitempty"`  // why no command will bring back all that it gives up
+	ToDo      string   `json:"to_do,omitempty"`    // what it leaves to people
 	Seconds   int      `json:"seconds,omitempty"`  // an estimate
 	Code      string   `json:"code"`               // confirms it
 	// Serving are the hosts that still take writes which the plan gives up.

@@ -48,7 +48,7 @@ func (p *planner) plan(ctx context.Context) ([]*Plan, error) {
 		}
 		if advice.Untried == nil {
 			p.snapshotUnused = advice.SnapshotUnused
-			return describe(advice.Options, previewed), advice.Refusal
+			return describe(advice.Options, previewed, p.reader.Records), advice.Refusal
 		}
 		key := advice.Untried.Key()
 		previewed[key], in.Previews[key] = p.preview(ctx, *advice.Untried)
@@ -66,12 +66,13 @@ func (p *planner) advise(ctx context.Context, in plan.Incident) (plan.Advice, er
 	return decide.With(ctx, p.reader, func(pure *plan.Planner) (plan.Advice, error) { return pure.Recover(in), nil })
 }
 
-func describe(options []plan.Option, previewed map[string]*Plan) (plans []*Plan) {
+func describe(options []plan.Option, previewed map[string]*Plan, members survey.Records) (plans []*Plan) {
 	for _, o := range options {
 		offered := previewed[o.Key()]
 		offered.Summary = o.Summary
 		offered.usesSnapshot = o.UsesSnapshot()
 		offered.Caveat = strings.Join(slices.Concat(offered.remarks, o.Caveats), " ")
+		offered.ToDo = adviseLeftOut(o, members)
 		for _, writes := range o.AlsoGivesUp {
 			offered.giveUp(writes)
 		}

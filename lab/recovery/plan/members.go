@@ -158,6 +158,11 @@ func (p *Planner) CheckOnlyCopies(was state.Cluster, leaving []string, staying s
 		}
 		p.note(o.Member, "%s", o)
 	}
+	for _, r := range p.Records.Named(leaving...) {
+		if r.Unread != nil && !r.Unread.Answered {
+			p.note(r.Name, "it can't be fenced. Once it has left the cluster, wipe its disk before you turn it on again")
+		}
+	}
 	return only, nil
 }
 

@@ -163,6 +163,9 @@ func (s screen) writeCosts(w io.Writer, p *incident.Plan) {
 		cli.PrintAdvice(w, "  Data loss:", 14, loss)
 	}
 	s.writeServing(w, p.Serving)
+	if p.ToDo != "" {
+		cli.PrintAdvice(w, "  Later:", 14, p.ToDo)
+	}
 	if p.Seconds > 0 {
 		cli.PrintAdvice(w, "  Time:", 14, "roughly "+describeSeconds(p.Seconds))
 	}
