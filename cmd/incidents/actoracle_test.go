@@ -88,7 +88,7 @@ func TestAPlanWithoutAnUndoMustSaySo(t *testing.T) {
 	if got := c.judgeMissingUndo(); got.grade != noHelp {
 		t.Errorf("it is silent: %q", got)
 	}
-	c.plan.text += ". The old data stays on the hosts. There is no undo"
+	c.plan.text += ". The old data stays on the hosts. No command undoes this: its files are damaged"
 	if got := findWorst(c.judgeMissingUndo(), newRepair().judgeMissingUndo()); got.grade != "" {
 		t.Errorf("it warns, or loses nothing: %q", got)
 	}

@@ -9,7 +9,7 @@ import (
 func (s screen) findUndo() string { return findGroup(`(?mi)\bundo\b.*:\s+etcdrill (.*)$`, string(s)) }
 
 func (p plan) warnsOfNoUndo() bool {
-	return findGroup(`(?i)(no undo|can't be undone|no way back)`, p.text) != ""
+	return strings.Contains(strings.ToLower(p.text), "no command undoes this")
 }
 
 func (p plan) needsConsentToLoss() bool { return slices.Contains(p.confirm, "--lose-writes") }
