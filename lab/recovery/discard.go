@@ -47,7 +47,7 @@ func (d *Discard) Plan(ctx context.Context, e *lab.Env) (gate.Plan, error) {
 	}
 
 	for _, name := range listWithoutHost(ctx, e) {
-		e.Note(name, "%s is out of reach, so any old data stays there. Run this again once it is back", name)
+		e.Note("", "%s is out of reach, so any old data stays there until a later discard", name)
 	}
 	if len(d.kept) == 0 {
 		e.Note("", "found no old data to delete")
