@@ -15,23 +15,16 @@ type Obstacle struct {
 	IsCertain bool
 }
 
-// FindObstacle reads the log of a stopped server, unless a diagnosis has done that.
-func (s *Server) FindObstacle(ctx context.Context, h lab.Host) (Obstacle, error) {
-	if s.PID != 0 {
-		return Obstacle{}, nil
-	}
-	if s.Last == "" {
-		if err := s.readMessages(ctx, h); err != nil {
-			return Obstacle{}, err
-		}
-	}
-	if !s.isRetested && isObstacle(s.Cause) {
+// FindObstacle tests the cause that a survey has read from the messages of a stopped server, unless a diagnosis has done that.
+func (s *Server) FindObstacle(ctx context.Context, h lab.Host, said cause.Cause) Obstacle {
+	if !s.isRetested && isObstacle(said) {
+		s.Cause = said
 		s.retestCause(ctx, h)
 	}
 	if s.CauseIsGone || !isObstacle(s.Cause) {
-		return Obstacle{}, nil
+		return Obstacle{}
 	}
-	return Obstacle{Cause: s.Cause, IsCertain: s.Restarting || s.causeRemains}, nil
+	return Obstacle{Cause: s.Cause, IsCertain: s.Restarting || s.causeRemains}
 }
 
 // isObstacle leaves out the limits on memory and time, which a member may keep to with other data.

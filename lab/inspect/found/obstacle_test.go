@@ -27,10 +27,8 @@ func TestAnObstacleIsCertainOnlyIfItIsStillSeen(t *testing.T) {
 		"some binary is there":    {Server{}, cause.Cause{Kind: cause.NoBinary}, possible},
 		"a crash loop":            {Server{Record: survey.Record{Restarting: true}}, cause.Cause{Kind: cause.UnknownFlag}, certain},
 		"new data mends the loop": {Server{Record: survey.Record{Restarting: true}}, cause.Cause{Kind: cause.WALDamaged}, none},
-		"it has started since":    {Server{Record: survey.Record{PID: 7}, lacksBinary: true}, cause.Cause{Kind: cause.NoBinary}, none},
 	} {
-		c.server.Cause = c.cause
-		obstacle, err := c.server.FindObstacle(t.Context(), &ruletest.Host{})
+		obstacle := c.server.FindObstacle(t.Context(), &ruletest.Host{}, c.cause)
 		got := none
 		switch {
 		case obstacle.IsCertain:
@@ -38,8 +36,8 @@ func TestAnObstacleIsCertainOnlyIfItIsStillSeen(t *testing.T) {
 		case obstacle.IsFound():
 			got = possible
 		}
-		if got != c.want || err != nil {
-			t.Errorf("%s: got %s and %v, want %s", name, got, err, c.want)
+		if got != c.want {
+			t.Errorf("%s: got %s, want %s", name, got, c.want)
 		}
 	}
 }

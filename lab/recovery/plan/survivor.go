@@ -134,7 +134,7 @@ const noData = "no member has its data any more"
 
 func (e noDataError) Error() string { return e.Unwrap().Error() }
 
-// Unwrap doesn't say noData, because an operation has read only the directories in the members' settings.
+// Unwrap makes it a refusal. It doesn't call the data gone, because an operation reads only the members' data directories.
 func (noDataError) Unwrap() error {
 	return lab.Failf("no member has data in its data directory. `%s` also looks for unmounted disks and other copies of the data. "+
 		"If there are none, restore a snapshot or a backup: `%s` shows the backups", lab.Etcdrill("recover"), lab.Etcdrill("backup", "list"))

@@ -191,7 +191,7 @@ func (r *Restore) Decide(ctx context.Context, e *lab.Env, reader *survey.Reader)
 			return err
 		}
 	}
-	if err := errors.Join(r.checkContainers(e), r.checkLastStarts(ctx, e)); err != nil {
+	if err := errors.Join(r.checkContainers(e), r.checkLastStarts(ctx, e, reader)); err != nil {
 		return err
 	}
 	if err := r.checkTools(ctx, e, look, content); err != nil {
