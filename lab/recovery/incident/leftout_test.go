@@ -10,8 +10,8 @@ import (
 
 func TestOnlyAPlanThatLeavesAMemberOutAsksForAWipe(t *testing.T) {
 	read := &survey.Record{Name: "m1"}
-	gone := &survey.Record{Name: "m2", Unread: &survey.Unread{}}
-	answers := &survey.Record{Name: "m3", Unread: &survey.Unread{Answered: true}}
+	gone := &survey.Record{Name: "m2", Unread: &survey.ReadFailure{}}
+	answers := &survey.Record{Name: "m3", Unread: &survey.ReadFailure{Answered: true}}
 	rebuild := plan.Option{Request: plan.Request{Action: plan.RecoverQuorum}, ReplacesAll: true}
 	start := plan.Option{Request: plan.Request{Action: plan.StartMembers}}
 
