@@ -138,6 +138,9 @@ func (p *planner) preview(ctx context.Context, request plan.Request) (*Plan, pla
 	}
 
 	offered := newPlan(offer)
+	if err == nil && p.salvagesSide(request) {
+		offered, result.Refusal = p.offerSalvagedSide(ctx, request.Members, change, planned)
+	}
 	offered.Seconds = p.estimate(seconds)
 	offered.Steps = change.ListSteps()
 	return offered, result

@@ -169,6 +169,19 @@ func (p *Planner) KeepSide(keep []string) (Side, error) {
 	return p.weighOthers(d, split)
 }
 
+// WeighSides is for a side that is kept by a salvage of its files. It says only what the other sides have.
+func (p *Planner) WeighSides(keep []string) (Side, error) {
+	split, err := p.FindHistories()
+	if err != nil {
+		return Side{}, err
+	}
+	at := slices.IndexFunc(split.Sides, func(s survey.Side) bool { return slices.Equal(s.Hosts, keep) })
+	if at < 0 {
+		return Side{}, ErrNoSide
+	}
+	return p.weighOthers(Side{Way: Way{Keep: keep, Others: split.Others(at)}}, split)
+}
+
 // weighOthers adds what people must know of the sides that a plan gives up.
 func (p *Planner) weighOthers(d Side, split survey.Split) (_ Side, err error) {
 	var discarded []string

@@ -14,8 +14,7 @@ import (
 // ListReplaced names the nodes whose old data the restore gives up. It leaves out those that the new data is made of. If
 // another operation has made the snapshot, only that one knows them.
 func (r *Restore) ListReplaced() (names []string) {
-	usesAll := r.source() == fromSalvage && r.Instead == nil
-	if r.source() == fromSwitch || r.source() == fromSurvivor || usesAll {
+	if r.source() == fromSwitch || r.source() == fromSurvivor || r.salvagesAll() {
 		return nil
 	}
 	for _, p := range r.Decided.Nodes {
@@ -27,9 +26,16 @@ func (r *Restore) ListReplaced() (names []string) {
 	return names
 }
 
+// salvagesAll tells that no member has other data than what the snapshot is made of.
+func (r *Restore) salvagesAll() bool { return r.source() == fromSalvage && r.Instead == nil }
+
 // decideUndo finds out whether the data that the plan gives up could be restored again.
 func (r *Restore) decideUndo(ctx context.Context, reader *survey.Reader) (err error) {
 	if r.describeLoss() == "" {
+		return nil
+	}
+	if r.salvagesAll() && r.Decided.Doubts != "" {
+		r.noUndo = "the old files are damaged"
 		return nil
 	}
 	r.noUndo, err = decide.With(ctx, reader, func(p *plan.Planner) (string, error) {

@@ -101,13 +101,18 @@ func (k *KeepSide) PlanOn(ctx context.Context, reader *survey.Reader) (offered g
 	k.steps = append(k.steps, last)
 	offered.Steps = append(offered.Steps, last)
 	offered.Loss.Writes = k.side.ListLosses()
-	if own := k.side.Own; own != nil {
-		offered.Loss.Count = &gate.Count{Writes: own.Writes, Text: own.String()}
-	}
+	offered.Loss.Count = countLoss(k.side)
 	if k.side.NoUndo != "" {
 		offered.NoUndo = []string{k.side.NoUndo}
 	}
 	return offered, err
+}
+
+func countLoss(side plan.Side) *gate.Count {
+	if side.Own == nil {
+		return nil
+	}
+	return &gate.Count{Writes: side.Own.Writes, Text: side.Own.String()}
 }
 
 // checkHolds is for the members that the second part will restart, whose steps are not known yet.

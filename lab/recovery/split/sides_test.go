@@ -1,6 +1,7 @@
 package split_test
 
 import (
+	"bytes"
 	"context"
 	"errors"
 	"fmt"
@@ -15,6 +16,7 @@ import (
 	"github.com/etcdrill/etcdrill/fixtures/testenv"
 	"github.com/etcdrill/etcdrill/lab"
 	"github.com/etcdrill/etcdrill/lab/etcd"
+	"github.com/etcdrill/etcdrill/lab/etcd/datadir"
 	"github.com/etcdrill/etcdrill/lab/etcd/settings"
 	"github.com/etcdrill/etcdrill/lab/gate"
 	"github.com/etcdrill/etcdrill/lab/inspect/survey"
@@ -176,6 +178,37 @@ func TestAChoiceIsVoidedByWritesAndUndoneByOneCommand(t *testing.T) {
 	b.Has(t, "on/m1", "")
 	if undos := b.findUndos(undone); len(undos) != 1 {
 		t.Errorf("%d commands undo the undo, want one", len(undos))
+	}
+
+	kept := b.findUndos(began)[0].File
+	b.must(os.RemoveAll(filepath.Join(kept, "member", "wal")))
+	if undos := b.findUndos(began); len(undos) != 1 || undos[0].File == kept {
+		t.Errorf("%s has lost its WAL, and the undos are %+v", kept, undos)
+	}
+	noDir := &restore.Restore{File: filepath.Join(kept, "member", "snap", "db"), From: "m2"}
+	if _, err := operation.DryRun(t.Context(), b.Env, "restore", noDir); !strings.Contains(fmt.Sprint(err), "no etcd data directory") {
+		t.Errorf("a database as the directory: %v", err)
+	}
+}
+
+func TestTheChoiceOfADamagedSideIsVoidedToo(t *testing.T) {
+	t.Parallel()
+	b := upPair(t)
+	b.stop(b.m1, b.m2)
+	b.force(b.m1)
+	b.force(b.m2)
+	b.stop(b.m1)
+	b.must(os.WriteFile(datadir.DatabasePath(b.m1.Etcd.DataDir), bytes.Repeat([]byte("x"), 1<<16), 0o600))
+
+	request := plan.Request{Action: plan.SalvagePart, Members: []string{"m1"}, Hosts: []string{"m1", "m2"}}
+	restoring := &operation.Change{Name: "restore", New: func() operation.Operation { return new(restore.Restore).For(request) }}
+	offer, err := gate.Preview(t.Context(), b.Env, &split.SalvageSide{Change: restoring, Keep: request.Members})
+	b.must(err)
+	if err := b.pass(offer, func() { b.putOn(b.m2, "late", 2) }); !errors.As(err, new(*gate.OutdatedError)) {
+		t.Errorf("it gives up %s, and two more writes follow: %v", offer.Loss, err)
+	}
+	if other := b.preview(keep("m2")); fmt.Sprint(other.NoUndo) != "[the files of m1 are damaged]" {
+		t.Errorf("the other plan has no undo because %q", other.NoUndo)
 	}
 }
 
