@@ -53,7 +53,16 @@ func isStarting(messages []string) bool {
 	return hasBeginning && !slices.ContainsFunc(messages, isReady)
 }
 
-func isReady(line string) bool { return strings.Contains(line, "ready to serve client requests") }
+// isReady also takes systemd's word, because etcd may log elsewhere.
+func isReady(line string) bool {
+	return strings.Contains(line, "ready to serve client requests") || strings.HasPrefix(line, "Started ")
+}
+
+// WasSilent tells that the last run that has ended doesn't show what etcd was doing. It may log to a file, or only errors.
+func WasSilent(log string) bool {
+	messages, _ := FindEndedRun(log)
+	return len(messages) > 0 && strings.HasPrefix(messages[0], "Starting ")
+}
 
 // WasStarting tells that the last run that has ended did so before etcd served.
 func WasStarting(log string) bool {

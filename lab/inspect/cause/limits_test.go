@@ -29,12 +29,13 @@ func TestALimitIsBlamedOnlyIfItKeepsEtcdFromStarting(t *testing.T) {
 		"memory during the start":      {starting + oomKill, Memory},
 		"memory under load":            {starting + ready + oomKill, ""},
 		"memory after a long run":      {"apply request took too long\n" + oomKill, ""},
+		"memory, with a log elsewhere": {starting + "Started etcd.service.\n" + oomKill, ""},
 		"files during the start":       {starting + noFiles, OpenFiles},
 		"files under load":             {starting + ready + noFiles, ""},
-		"etcd's own test of files":     {"panic: file descriptor limit[100] of etcd process is too low\n", OpenFiles},
+		"etcd's own test of files":     {starting + "panic: file descriptor limit[100] of etcd process is too low\n", OpenFiles},
 		"the size of files":            {starting + ready + "panic: failed to create WAL: file too large\n", FileSize},
-		"the address space":            {"panic: failed to open database: cannot allocate memory\n", AddressSpace},
-		"threads":                      {"fatal error: newosproc\n", Threads},
+		"the address space":            {starting + "panic: failed to open database: cannot allocate memory\n", AddressSpace},
+		"threads":                      {starting + "fatal error: newosproc\n", Threads},
 	} {
 		if got := FromLog(c.log, false); got.Kind != c.want || got.IsData() {
 			t.Errorf("%s: got %q, want %q", name, got.Kind, c.want)

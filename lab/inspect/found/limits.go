@@ -4,6 +4,7 @@ import (
 	"context"
 	"slices"
 	"strconv"
+	"time"
 
 	"github.com/etcdrill/etcdrill/lab"
 	"github.com/etcdrill/etcdrill/lab/inspect/cause"
@@ -39,7 +40,7 @@ func (s *Server) retestLimit(ctx context.Context, h lab.Host) {
 		s.causeRemains = s.Cause.Setting != ""
 	case limitChanged:
 		s.CauseIsGone = true
-	case limitAbsent: // The host itself has run short, and may have recovered.
+	case limitAbsent:
 		s.Killed = s.Cause.Kind == cause.Memory
 		s.Cause = cause.Cause{Line: s.Cause.Line}
 	}
@@ -51,11 +52,14 @@ type limitState int
 const (
 	limitRemains limitState = iota
 	limitChanged
-	limitAbsent
+	limitAbsent // No limit is to blame. The host itself may have run short, and may have recovered.
 )
 
 // locateLimit notes in Cause which files of the unit set the limit.
 func (s *Server) locateLimit(ctx context.Context, h lab.Host, since start) limitState {
+	if s.Cause.Kind == cause.StartTimeout && s.mayHaveWaitedUnseen() {
+		return limitAbsent
+	}
 	definitions := s.readDefinitions(ctx, h, s.unit.listFiles())
 	var names, files []string
 	isLifted := false
@@ -90,6 +94,13 @@ func (s *Server) locateLimit(ctx context.Context, h lab.Host, since start) limit
 		s.Cause.Setting = "TimeoutStartSec in " + s.unit["FragmentPath"] + " (now systemd's default)"
 	}
 	return limitRemains
+}
+
+// mayHaveWaitedUnseen tells that a start may have timed out for lack of a quorum, although its log doesn't say so.
+func (s *Server) mayHaveWaitedUnseen() bool {
+	const tooShort = 10 * time.Second // to load data and elect a leader
+	timeout, err := time.ParseDuration(s.unit["TimeoutStartUSec"])
+	return cause.WasSilent(s.log) && (err != nil || timeout >= tooShort)
 }
 
 // isLimitTooLow tells that etcd can't work with the unit's present limit, whatever it was before.

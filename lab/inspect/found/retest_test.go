@@ -103,7 +103,8 @@ func TestAnUnknownFailureCountsUntilTheSettingsHaveChanged(t *testing.T) {
 
 func TestALimitIsNamedWithItsFileUntilItHasChanged(t *testing.T) {
 	check := ruletest.Phrases(t)
-	const timedOut = "etcd.service: start operation timed out. Terminating.\n"
+	const timedOutSilently = "etcd.service: start operation timed out. Terminating.\n"
+	const timedOut = "etcd Version: 3.4.23\n" + timedOutSilently
 	const killed = "etcd.service: Main process exited, code=killed, status=9/KILL\n"
 	const oomKill = killed + "etcd.service: Failed with result 'oom-kill'.\n"
 	const again = "etcd.service: Scheduled restart job\nStarting etcd.service...\n"
@@ -128,6 +129,10 @@ func TestALimitIsNamedWithItsFileUntilItHasChanged(t *testing.T) {
 	check("it is still too low", u.retest(t), "gone false")
 	check("the default timeout", failedUnit{log: timedOut}.retest(t), "gone false", "TimeoutStartSec in "+unitFile)
 	check("no timeout", failedUnit{log: timedOut, directives: "TimeoutStartSec=0"}.retest(t), "gone true")
+	u = failedUnit{log: timedOutSilently, properties: SystemdUnit{"TimeoutStartUSec": "1min 30s"}}
+	check("it may have waited for a quorum", u.retest(t), "no cause")
+	u.properties["TimeoutStartUSec"] = "20ms"
+	check("it had no time to say anything", u.retest(t), "gone false")
 	check("the host was short of memory", failedUnit{log: oomKill}.retest(t), "no cause")
 	check("one kill", failedUnit{log: killed, directives: "MemoryMax=8M", properties: SystemdUnit{"MemoryMax": "8"}}.retest(t), "no cause")
 	check("a loop", failedUnit{log: timedOut + again, runs: true}.retest(t), "times out")
