@@ -15,7 +15,10 @@ const muchWorseShare = 0.5
 // report is the part of report.json that the witness reads.
 type report struct {
 	Started time.Time
-	Steps   []span
+	Steps   []struct {
+		Start    float64 `json:"start_s"`
+		Duration float64 `json:"duration_s"`
+	}
 	Outages []struct {
 		span
 		Kind string

@@ -25,7 +25,9 @@ type evidence struct {
 	elections     []election // It is nil if a log is not whole.
 
 	stopped time.Time // That is when the witness stopped asking.
-	runTime span      // The run took at least Start, and at most End.
+	// historyEnd is when the witness began to read the history. The load goes on until the last step ends.
+	historyEnd time.Time
+	runTime    span // The run took at least Start, and at most End.
 }
 
 // observe accompanies a run from before its load begins.
@@ -54,6 +56,7 @@ func observe(t *testing.T, d drill, r *run) evidence {
 	kept := writer.readKeys(t)
 	if !d.hasFault("rewind") {
 		var err error
+		e.historyEnd = time.Now()
 		e.history, err = readHistory(ctx, c.dialEach(t)[0]) // An older connection may have died unnoticed.
 		must(t, err)
 	}

@@ -35,6 +35,10 @@ func (e evidence) countClientWrites(in span) bounds {
 	writes := 1 - load.getNumber("reads", 0.3)
 	puts := writes - load.getNumber("deletes", 0.02) - load.getNumber("txns", 0.05)
 	b.high = (b.high + clients) * writes / max(0, puts) // A delete or a transaction may be acknowledged and change nothing.
+	if unread := e.at(e.historyEnd); in.End > unread {
+		last := e.report.Steps[len(e.report.Steps)-1]
+		b.high += writes * e.drill.getRate() * (last.Start + last.Duration - unread)
+	}
 	return b.widen(countWrites, countShare)
 }
 
