@@ -104,14 +104,11 @@ func (c Cause) describe() string {
 // Fix lists what to do on the host before the member starts. It is
 // empty if the cause is unknown, or in the data. user is the one that etcd runs as, if that is known.
 func (c Cause) Fix(dataDir, user string) []lab.Advice {
-	user = cmp.Or(user, "USER")
-	owner := lab.Quote([]string{user})
-	if strings.Trim(user, "0123456789") != "" { // chown finds the login group only of a name.
-		owner += ":"
-	}
-	names := strings.NewReplacer("{data}", lab.Quote([]string{dataDir}), "{user}", lab.Quote([]string{user}),
-		"{owner}", owner, "{path}", lab.Quote([]string{c.Path}), "{setting}", c.nameSetting())
+	return slices.Concat(c.fill(c.row().dirFix, dataDir, user), c.FixWithoutDir(dataDir, user))
+}
 
+// FixWithoutDir is Fix for a member whose data directory doesn't exist.
+func (c Cause) FixWithoutDir(dataDir, user string) []lab.Advice {
 	fix := c.row().fix
 	if c.FindShadowed() != "" {
 		fix = lab.Comments("keep either the variable or the flag, not both: {setting}")
@@ -119,6 +116,17 @@ func (c Cause) Fix(dataDir, user string) []lab.Advice {
 	if c.IsInUnit && fix != nil {
 		fix = append(fix, lab.Script("systemctl daemon-reload"))
 	}
+	return c.fill(fix, dataDir, user)
+}
+
+func (c Cause) fill(fix []lab.Advice, dataDir, user string) []lab.Advice {
+	user = cmp.Or(user, "USER")
+	owner := lab.Quote([]string{user})
+	if strings.Trim(user, "0123456789") != "" { // chown finds the login group only of a name.
+		owner += ":"
+	}
+	names := strings.NewReplacer("{data}", lab.Quote([]string{dataDir}), "{user}", lab.Quote([]string{user}),
+		"{owner}", owner, "{path}", lab.Quote([]string{c.Path}), "{setting}", c.nameSetting())
 	return lab.FillAdvice(fix, names)
 }
 

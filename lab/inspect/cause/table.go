@@ -53,6 +53,8 @@ type row struct {
 	// and {setting} the setting or limit to blame.
 	// Without a fix, the member needs the data of another one.
 	fix []lab.Advice
+	// dirFix comes before fix, if the data directory exists.
+	dirFix []lab.Advice
 	// limits are the directives of a systemd unit that can have this effect.
 	limits []string
 	// damage says that etcd can't read the data, whatever the other members do.
@@ -98,9 +100,9 @@ func table() []row {
 		fix:  lab.Comments("raise {setting}, or set it to infinity"),
 	}, {
 		kind: Permission, fatal: []string{"permission denied", "error listing data dir", "read-only file system"},
-		says: "it doesn't have permission to use one of its files",
-		fix: []lab.Advice{lab.Script("chown -R {owner} {data}"),
-			lab.Comment("if etcd names a key or a certificate, make it readable by {user}. A read-only disk must be remounted")},
+		says:   "it doesn't have permission to use one of its files",
+		dirFix: []lab.Advice{lab.Script("chown -R {owner} {data}")},
+		fix:    lab.Comments("if etcd names a key or a certificate, make it readable by {user}. A read-only disk must be remounted"),
 	}, {
 		kind: ClosedParent, // only its host shows it
 		says: "its user may not enter {path}, a directory above its data",

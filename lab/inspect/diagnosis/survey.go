@@ -143,6 +143,9 @@ func (s *Survey) test(ctx context.Context, c *cluster, clients *lab.Cluster, o O
 	if !o.Quick {
 		c.readLinks(ctx, clients)
 	}
+	if !c.serves && !o.Quick {
+		c.readLaggingLogs(ctx, clients)
+	}
 
 	scope := health.Agreement
 	switch {

@@ -37,7 +37,7 @@ func Advise(ctx context.Context, c *lab.Cluster, look []lab.Status) (advice []Ad
 	if taken.FindSplit() != nil {
 		return adviseSides(ctx, taken.Reader)
 	}
-	for _, f := range taken.Diagnose().Findings {
+	for _, f := range plan.Advise(taken.Diagnose()).Findings {
 		a := Advice{Member: f.Host, What: f.Headline(), Fix: f.Remedy.Before}.With(f.Remedy.Commands()...)
 		if f.Remedy.Kind == diagnosis.Readdress && c.Spec.Target().HasOutsiders {
 			a.What += ". " + address.UnlessRouted

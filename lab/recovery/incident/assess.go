@@ -18,6 +18,7 @@ import (
 	"github.com/etcdrill/etcdrill/lab/inspect/survey"
 	"github.com/etcdrill/etcdrill/lab/operation"
 	"github.com/etcdrill/etcdrill/lab/recovery"
+	"github.com/etcdrill/etcdrill/lab/recovery/plan"
 	"github.com/etcdrill/etcdrill/lab/recovery/renew"
 )
 
@@ -84,11 +85,6 @@ func (r *Recovery) assessCluster(ctx context.Context, bare *lab.Cluster) (*Asses
 	keepSurvey(bare, taken)
 
 	if plan, err := p.planRenewal(ctx, bare); plan != nil || err != nil {
-		if stops := diagnosis.AdviseStops(a.Findings); len(stops) > 0 {
-			a.Findings = slices.Concat(stops, a.Findings)
-			const next = "stop etcd as shown above, and run this again. It then renews the certificates, and asks which data to keep"
-			err = cmp.Or(err, lab.Failf(next))
-		}
 		return a.with([]*Plan{plan}, err), ctx.Err()
 	}
 	c, err := r.Target.Read(ctx)
@@ -119,7 +115,7 @@ func (r *Recovery) assessCluster(ctx context.Context, bare *lab.Cluster) (*Asses
 }
 
 func (r *Recovery) diagnose(taken *diagnosis.Survey) diagnosis.Diagnosis {
-	d := taken.Diagnose()
+	d := plan.Advise(taken.Diagnose())
 	if d.Empty && d.Verdict == lab.Pass && r.Restore.File != "" {
 		d.Verdict = lab.Fail
 		d.Findings = slices.Insert(d.Findings, 0, diagnosis.Finding{Urgency: diagnosis.Now,

@@ -43,7 +43,7 @@ func (r *recovery) describeOwners() (text string) {
 func (r *recovery) refuseReplacing(members ...string) error {
 	var blocked []string
 	for _, f := range r.Findings {
-		if f.Urgency == diagnosis.Now && r.needsFix(f.Remedy) {
+		if f.Urgency == diagnosis.Now && f.Remedy.Kind != diagnosis.Stop && r.needsFix(f.Remedy) { // A plan stops members by itself.
 			blocked = append(blocked, f.Remedy.Member)
 		}
 	}

@@ -241,6 +241,7 @@ func (a commands) printStatus(ctx context.Context, c *lab.Cluster, typedName str
 		advice = append(advice, incident.Advise(ctx, c, look)...)
 	}
 	for i, x := range advice {
+		x.Fix = a.AimAll(x.Fix, typedName)
 		advice[i] = x.With(a.NextCommands(c, x.Commands)...)
 	}
 	endpoints := []string{}
