@@ -188,7 +188,7 @@ func matchFatal(log string, messages []string, fatal string) Kind {
 	kind := match(fatal, func(r row) []string { return r.fatal })
 	isExhausted := kind == OpenFiles || kind == AddressSpace || kind == Threads
 	switch {
-	case isExhausted && slices.ContainsFunc(messages, isReady): // Its load has used up the resource, and a start frees it.
+	case isExhausted && !isStarting(messages): // Its load has used up the resource, and a start frees it.
 		return ""
 	case kind == "" && hasPanickedOnCiphers(log, fatal):
 		return BadSetting

@@ -30,6 +30,7 @@ func TestALimitIsBlamedOnlyIfItKeepsEtcdFromStarting(t *testing.T) {
 		"memory under load":            {starting + ready + oomKill, ""},
 		"memory after a long run":      {"apply request took too long\n" + oomKill, ""},
 		"memory, with a log elsewhere": {starting + "Started etcd.service.\n" + oomKill, ""},
+		"files after a long run":       {"accept error\n" + noFiles, ""},
 		"files during the start":       {starting + noFiles, OpenFiles},
 		"files under load":             {starting + ready + noFiles, ""},
 		"etcd's own test of files":     {starting + "panic: file descriptor limit[100] of etcd process is too low\n", OpenFiles},

@@ -36,7 +36,7 @@ func (c *cluster) explainServer(s server) []Finding {
 	}
 
 	f.Remedy.Cause = s.Cause.Kind
-	f.Remedy.Failed = s.PID == 0 && s.HasFailed() && (s.Cause.Kind == "" || s.Cause.IsDamage())
+	f.Remedy.Failed = s.PID == 0 && s.HasFailed() && (s.Cause.Kind == "" && !s.CauseIsGone || s.Cause.IsDamage())
 	f.Remedy.Alone = s.Only != ""
 	f.Remedy.Before = s.fixCause()
 	startsByItself := f.Remedy.Kind == Start && (s.Restarting || s.Supervision.Retries)
