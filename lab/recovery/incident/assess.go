@@ -31,6 +31,7 @@ type Assessment struct {
 	Refused error   `json:"-"`                 // of which Refusal is the text; may be nil
 
 	snapshotUnused string // See plan.Advice.
+	isOutdated     bool   // The reads for its plans contradict those for its findings.
 }
 
 // Assess changes nothing.
@@ -44,7 +45,7 @@ func (r *Recovery) Assess(ctx context.Context) (*Assessment, error) {
 	if open != nil {
 		return r.assessInterrupted(ctx, bare, *open)
 	}
-	a, err := r.assessCluster(ctx, bare)
+	a, err := r.assessUntilConsistent(ctx, func() (*Assessment, error) { return r.assessCluster(ctx, bare) })
 	if err == nil && r.Restore.File != "" && !r.mayHaveRestored {
 		a.explainUnusedSnapshot(r.Restore.File)
 	}
@@ -99,6 +100,7 @@ func (r *Recovery) assessCluster(ctx context.Context, bare *lab.Cluster) (*Asses
 	p.reader = taken.Continue(p.e)
 	p.findings = slices.DeleteFunc(slices.Clone(a.Findings), func(f diagnosis.Finding) bool { return !f.Concerns(c) })
 	plans, refusal := p.plan(ctx)
+	a.isOutdated = p.isOutdated(ctx, plans, refusal)
 	if refusal == nil && len(plans) > 0 && r.CheckHosts != nil {
 		refusal = r.CheckHosts(ctx)
 	}
