@@ -170,7 +170,8 @@ func (c *cluster) adviseSearch(s server) []lab.Advice {
 func (c *cluster) explainRunning(s server, name string) Finding {
 	a := s.Answer
 	running := name + " is running"
-	if s.PID > 0 {
+	isIdentified := s.Supervision.Service != "" && s.Problem == ""
+	if s.PID > 0 && !isIdentified { // The number keeps equal findings of several hosts apart.
 		running += fmt.Sprint(" as process ", s.PID)
 	}
 	_, isListed := s.FindListed(c.members)
@@ -186,7 +187,7 @@ func (c *cluster) explainRunning(s server, name string) Finding {
 	case s.Cause.Kind == cause.PeerCertificate && s.failsBelowTLS(): // that line of its log is an old one
 		return s.explainWaiting(running)
 	case s.Cause.Kind != "":
-		return s.newFinding(Now, fmt.Sprintf("%s but not working, because %s", running, s.Cause), s.fixCause()...).with(Restart)
+		return c.explainNotWorking(s, running)
 	case s.Problem != "":
 		return explainUnread(s, running)
 	case s.Pressure.CPU.Frozen:
@@ -201,6 +202,17 @@ func (c *cluster) explainRunning(s server, name string) Finding {
 		return Finding{}
 	}
 	return c.explainRefusal(s, name, running)
+}
+
+// explainNotWorking moves etcd's own words to Detail if the host's expired certificate says more. They differ from host to host.
+func (c *cluster) explainNotWorking(s server, running string) Finding {
+	because := running + " but not working, because "
+	f := s.newFinding(Now, because+s.Cause.String(), s.fixCause()...).with(Restart)
+	if s.Cause.Kind == cause.PeerCertificate && slices.ContainsFunc(s.host.Certificates, c.hasExpired) {
+		f.Detail = f.What
+		f.What = because + cause.Cause{Kind: s.Cause.Kind}.String()
+	}
+	return f
 }
 
 // explainRemoved is about a server that has not yet heard of its removal. It may still answer reads with old data.

@@ -141,7 +141,7 @@ func (r *Recovery) survey(ctx context.Context, bare *lab.Cluster) (*diagnosis.Su
 func referToOtherCluster(opened *lab.Cluster, findings []diagnosis.Finding) error {
 	for _, f := range findings {
 		if f.Urgency == diagnosis.Now && !f.Concerns(opened) && f.Unit() != "" {
-			return lab.Failf("these hosts have several clusters, and recover changes one at a time. For the one that is named above:\n  %s",
+			return lab.Failf("these hosts have several clusters, and recover changes one at a time. For the one that has the problem:\n  %s",
 				lab.Etcdrill("recover", "--unit", f.Unit()))
 		}
 	}

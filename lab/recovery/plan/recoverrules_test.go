@@ -195,7 +195,7 @@ func TestRecoverReplacesNoDataBeforeTheHostsAreFixed(t *testing.T) {
 	} {
 		cluster := newRuleCluster(c.states).withSnapshot()
 		check(c.states, cluster.advise(), "offers "+c.offers)
-		check(c.states+", with a fault on a host", cluster.finding(blocked).advise(), "offers [] {Refusal:fail: fix what is named above on m3")
+		check(c.states+", with a fault on a host", cluster.finding(blocked).advise(), "offers [] {Refusal:fail: fix what is wrong on m3")
 	}
 
 	c := newRuleCluster("current, none, gone").finding(blocked)

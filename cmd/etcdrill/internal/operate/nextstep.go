@@ -10,7 +10,7 @@ import (
 	"github.com/etcdrill/etcdrill/lab/inspect/diagnosis"
 )
 
-// A screen without a plan ends with the cause and the next command, because its last lines are those that people see.
+// A long screen without a plan ends with the cause and the next command, because its last lines are those that people see.
 
 func isUrgent(f diagnosis.Finding) bool {
 	return f.Urgency == diagnosis.Now || f.Urgency == diagnosis.Unknown

@@ -107,7 +107,7 @@ func (s screen) write(w io.Writer, a *incident.Assessment) {
 	const linesAround = 4 // "reading" before it, and after it the question or how to confirm
 	text := s.formatPlans(a, writeStepList)
 	if countLines(text)+linesAround > screenLines && !s.Verbose {
-		text = s.formatPlans(a, writeStepParagraph)
+		text = s.formatPlans(a, writePackedSteps)
 	}
 	_, _ = io.WriteString(w, text)
 }
@@ -146,12 +146,21 @@ func writeStepList(w io.Writer, steps []string) {
 	}
 }
 
-func writeStepParagraph(w io.Writer, steps []string) {
-	var numbered []string
+// writePackedSteps puts as many steps on a line as fit there whole.
+func writePackedSteps(w io.Writer, steps []string) {
+	const column = 3
+	var lines []string
 	for n, step := range steps {
-		numbered = append(numbered, fmt.Sprintf("%d %s", n+1, step))
+		step = fmt.Sprintf("%d %s", n+1, step)
+		if last := len(lines) - 1; last >= 0 && column+len(lines[last]+"; "+step) <= cli.HelpWidth {
+			lines[last] += "; " + step
+		} else {
+			lines = append(lines, step)
+		}
 	}
-	cli.PrintAdvice(w, "", 4, strings.Join(numbered, "; "))
+	for _, line := range lines {
+		cli.PrintAdvice(w, "", column, line)
+	}
 }
 
 // writeCosts writes what to know before a plan is confirmed.
