@@ -108,10 +108,10 @@ func (b byHand) adviseSideStop(side []found.HostedServer) (steps []lab.Advice) {
 		return lab.Comments("don't stop the side of " + hosts + " before its data is saved")
 	}
 	if !slices.ContainsFunc(side, func(s found.HostedServer) bool { return !s.AdviseStop().Equal(side[0].AdviseStop()) }) {
-		return []lab.Advice{lab.Comment("to stop that side, on " + hosts + ":"), side[0].AdviseStop()}
+		return []lab.Advice{lab.Comment("unless the clients use this side, on " + hosts + ":"), side[0].AdviseStop()}
 	}
 	for _, s := range side {
-		steps = append(steps, lab.Comment("to stop the side of "+hosts+", on "+s.Host+":"), s.AdviseStop())
+		steps = append(steps, lab.Comment("unless the clients use the side of "+hosts+", on "+s.Host+":"), s.AdviseStop())
 	}
 	return steps
 }

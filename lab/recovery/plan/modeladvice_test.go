@@ -145,7 +145,7 @@ func (p *person) follow(f diagnosis.Finding) {
 		switch text := line.String(); {
 		case strings.HasPrefix(text, "# don't stop the side"):
 			keepsSide = false
-		case strings.HasPrefix(text, "# to stop that side"):
+		case strings.HasPrefix(text, "# unless the clients use this side"):
 			hosts = listHosts(strings.TrimSuffix(text, ":"))
 			if keepsSide {
 				hosts = nil
