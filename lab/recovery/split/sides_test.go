@@ -22,6 +22,7 @@ import (
 	"github.com/etcdrill/etcdrill/lab/inspect/survey"
 	"github.com/etcdrill/etcdrill/lab/operation"
 	"github.com/etcdrill/etcdrill/lab/recovery"
+	"github.com/etcdrill/etcdrill/lab/recovery/incident"
 	"github.com/etcdrill/etcdrill/lab/recovery/internal/control"
 	"github.com/etcdrill/etcdrill/lab/recovery/internal/decide"
 	"github.com/etcdrill/etcdrill/lab/recovery/plan"
@@ -38,6 +39,9 @@ type pair struct {
 }
 
 func upPair(t *testing.T) pair {
+	if testing.Short() {
+		t.Skip("it rebuilds a cluster")
+	}
 	b := labtest.Up(t, 2, 0, func(s *lab.Spec) { s.Flags = map[string]string{"strict-reconfig-check": "false"} })
 	b.Put(t, "old", "1")
 	return pair{Lab: b, t: t, m1: b.Nodes[0], m2: b.Nodes[1]}
@@ -59,6 +63,14 @@ func (b pair) force(m *lab.Node) {
 	b.must(etcd.Start(ctx, b.Env, m))
 	b.putOn(m, "on/"+m.Name, 1)
 	b.must(settings.Reconfigure(ctx, m, func(s *settings.Settings) { s.Delete("force-new-cluster") }))
+}
+
+// forceApart leaves m1 stopped, which would tell m2 that it was removed, and so end it.
+func (b pair) forceApart() {
+	b.stop(b.m1, b.m2)
+	b.force(b.m1)
+	b.stop(b.m1)
+	b.force(b.m2)
 }
 
 func (b pair) putOn(m *lab.Node, key string, times int) {
@@ -152,9 +164,8 @@ func (b pair) rebuildWithoutM2() string {
 func TestAChoiceIsVoidedByWritesAndUndoneByOneCommand(t *testing.T) {
 	t.Parallel()
 	b := upPair(t)
-	b.stop(b.m1, b.m2)
-	b.force(b.m1)
-	b.force(b.m2)
+	b.forceApart()
+	b.must(etcd.Start(t.Context(), b.Env, b.m1))
 	b.putOn(b.m2, "late", 2)
 
 	side := keep("m1")
@@ -194,10 +205,7 @@ func TestAChoiceIsVoidedByWritesAndUndoneByOneCommand(t *testing.T) {
 func TestTheChoiceOfADamagedSideIsVoidedToo(t *testing.T) {
 	t.Parallel()
 	b := upPair(t)
-	b.stop(b.m1, b.m2)
-	b.force(b.m1)
-	b.force(b.m2)
-	b.stop(b.m1)
+	b.forceApart()
 	b.must(os.WriteFile(datadir.DatabasePath(b.m1.Etcd.DataDir), bytes.Repeat([]byte("x"), 1<<16), 0o600))
 
 	request := plan.Request{Action: plan.SalvagePart, Members: []string{"m1"}, Hosts: []string{"m1", "m2"}}
@@ -227,6 +235,10 @@ func TestALeftOutHostWithNothingOfItsOwnJustJoins(t *testing.T) {
 		t.Errorf("without the old data nothing is proved, and the ways are %+v", ways)
 	}
 	b.must(os.Rename(kept+".gone", kept))
+	advice := incident.Advise(t.Context(), b.Cluster, b.Look(t.Context()))
+	if len(advice) != 2 || advice[1].Command != "etcdrill do stop m2 && etcdrill member grow 2 --with m2" {
+		t.Errorf("status advises %+v", advice)
+	}
 
 	offer := b.preview(keep("m1"))
 	if ways := b.listWays(); len(ways) != 1 || offer.Loss.String() != "" {

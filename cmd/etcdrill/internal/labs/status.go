@@ -288,7 +288,7 @@ func (a commands) writeUnfinished(unfinished *operation.State) {
 	if unfinished.NoReturn == "" {
 		undo = ". To undo it: " + a.Aim(lab.Etcdrill("rollback")).String()
 	}
-	fmt.Fprintf(a.Out, "interrupted operation: %s. To continue: %s%s\n", unfinished, a.Aim(lab.Etcdrill("resume")), undo)
+	_, _ = fmt.Fprintf(a.Out, "interrupted operation: %s. To continue: %s%s\n", unfinished, a.Aim(lab.Etcdrill("resume")), undo)
 }
 
 // writeSystemPods prints how many Pods of the control plane work, and which don't.
