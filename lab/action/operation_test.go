@@ -192,6 +192,8 @@ func TestOneByOne(t *testing.T) {
 	}
 	b.refused(t, "the cluster has an alarm", perform("shrink"), "to=1")
 	b.must(t, perform("free-space"))
+	ctx, cancel = context.WithTimeout(t.Context(), 30*time.Second)
+	defer cancel()
 	if _, err := cli.Put(ctx, "big", value); err != nil {
 		t.Errorf("after space was freed: %s", err)
 	}
