@@ -23,7 +23,7 @@ type Secrets struct {
 }
 
 func (*Secrets) Doc() string {
-	return "Find private keys (PEM, or named *.key) and passwords that others can read"
+	return "Find private keys and passwords that others can read"
 }
 
 // ValidIn refuses a password that nothing uses, because no file could have it.
@@ -49,13 +49,13 @@ func (s *Secrets) Holds(ctx context.Context, e *lab.Env) error {
 	}
 	var secrets []string
 	for _, name := range s.Passwords {
-		isKeptLab := e.Held == nil // A drill's names were validated.
-		if isKeptLab && !etcd.WasPasswordGiven(e.Cluster, name) {
-			return fmt.Errorf("no password named %q was given to etcd in this lab, so no file could have it", name)
-		}
 		secret, err := etcd.Password(e.Cluster, name)
 		if err != nil {
 			return err
+		}
+		isKeptLab := e.Held == nil // A drill's names were validated.
+		if isKeptLab && !etcd.WasPasswordGiven(e.Cluster, name) {
+			return fmt.Errorf("no password named %q was given to etcd in this lab, so no file could have it", name)
 		}
 		secrets = append(secrets, secret)
 	}
