@@ -43,7 +43,8 @@ func listDisasters(seed uint64) []event {
 }
 
 func findEvent(name string) event {
-	return selectEvents(slices.Concat(listDisasters(firstAccessSeed), listActDisasters()), name)[0]
+	all := listDisasters(firstAccessSeed)
+	return all[slices.IndexFunc(all, func(e event) bool { return e.name == name })]
 }
 
 func listFailures() []event {

@@ -98,9 +98,7 @@ func (m *member) read(ctx context.Context, conn *grpc.ClientConn) error {
 			m.items[item{kind: kindLease, name: string(kv.Key)}] = kv.ModRevision
 		}
 	}
-	for _, listed := range list.Members {
-		m.listed = append(m.listed, listed.ID)
-	}
+	m.listed = len(list.Members)
 	m.serves = len(own.Errors) == 0
 	return nil
 }

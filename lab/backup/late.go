@@ -86,6 +86,9 @@ func FinishLate(ctx context.Context, e *lab.Env, m *lab.Node, snapshot string, k
 		return err
 	}
 
-	_, err = b.addTo(ctx, e, store, parts)
+	name, err := b.addTo(ctx, e, store, parts)
+	if err == nil {
+		noteUndo(e, b.Before, name)
+	}
 	return err
 }

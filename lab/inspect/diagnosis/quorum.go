@@ -124,8 +124,7 @@ func (c *cluster) explainQuorum() Finding {
 	}
 	t := c.tally()
 	what := fmt.Sprintf("%s has no quorum, so it refuses all writes: %s", c.label, strings.Join(why, ", "))
-	fix, proposal := c.adviseQuorum(t)
-	f := newFinding(Now, "", what, fix, quorum).proposing(proposal.Kind, proposal.Commands)
+	f := newFinding(Now, "", what, c.adviseQuorum(t), quorum)
 	if s := c.servers[0]; s.adviseRecoverAll() == nil && s.Manager.Never != "" {
 		f.Fix = append(f.Fix, lab.Comment("never "+s.Manager.Never))
 	}
@@ -146,7 +145,7 @@ func (c *cluster) explainQuorum() Finding {
 	return f.with(Restore)
 }
 
-func (c *cluster) adviseQuorum(t tally) (fix []lab.Advice, proposal Proposal) {
+func (c *cluster) adviseQuorum(t tally) []lab.Advice {
 	n := len(c.voters)
 	need := lab.Quorum(n)
 	usable := n - t.empty - t.damaged
@@ -154,18 +153,17 @@ func (c *cluster) adviseQuorum(t tally) (fix []lab.Advice, proposal Proposal) {
 	case t.damaged > 0 && usable < need:
 		return c.adviseSalvage(usable)
 	case t.empty == n && t.othersWithData+t.othersDamaged > 0:
-		const search = "no voting member has data. Find their disks first, and keep the files of the learner or the removed member"
-		return lab.Comments(search), proposal
+		return lab.Comments("no voting member has data. Find their disks first, and keep the files of the learner or the removed member")
 	case t.empty == n:
-		return lab.Comments("no member has data where its settings say. Are their disks mounted?"), proposal
+		return lab.Comments("no member has data where its settings say. Are their disks mounted?")
 	case usable < need:
 		return lab.Comments(fmt.Sprintf("%d of the %d members have no data. Find their disks first. If these are lost, the others "+
 			"still have data: "+
-			"`etcdrill help incidents`", t.empty, n)), proposal
+			"`etcdrill help incidents`", t.empty, n))
 	case n == 1 && t.running == 1:
-		return lab.Comments("its only member is running, and should elect itself. Read its log, and leave its files as they are"), proposal
+		return lab.Comments("its only member is running, and should elect itself. Read its log, and leave its files as they are")
 	case n == 1:
-		return nil, Proposal{Kind: Start, Commands: lab.Comments("get its only member running")}
+		return lab.Comments("get its only member running")
 	}
 
 	step := fmt.Sprintf("%d of the %d members must be running and able to reach each other", need, n)
@@ -177,11 +175,11 @@ func (c *cluster) adviseQuorum(t tally) (fix []lab.Advice, proposal Proposal) {
 	})
 	switch {
 	case len(unseen) > 0:
-		fix = append(lab.Comments("etcdrill can't see whether there is still data on "+lab.JoinAll(unseen)), c.adviseSurvivor()...)
+		return append(lab.Comments(step, "etcdrill can't see whether there is still data on "+lab.JoinAll(unseen)), c.adviseSurvivor()...)
 	case usable == n:
 		step += ". Until then, all data stays on their disks"
 	}
-	return fix, Proposal{Kind: Start, Commands: lab.Comments(step)}
+	return lab.Comments(step)
 }
 
 // adviseSurvivor is for a member whose files are out of reach, so that explainCopies says nothing about it.
@@ -196,7 +194,7 @@ func (c *cluster) adviseSurvivor() (fix []lab.Advice) {
 	return fix
 }
 
-func (c *cluster) adviseSalvage(usable int) ([]lab.Advice, Proposal) {
+func (c *cluster) adviseSalvage(usable int) []lab.Advice {
 	s := c.servers[len(c.servers)-1]
 	why := fmt.Sprintf("only %d of the %d members can start with their data", usable, len(c.voters))
 	if usable == 0 {
@@ -204,7 +202,7 @@ func (c *cluster) adviseSalvage(usable int) ([]lab.Advice, Proposal) {
 	}
 	fix := lab.Comments(why + ", so the cluster must be rebuilt from what is left. Don't delete any files")
 	if command := s.adviseRecoverAll(); command != nil {
-		return append(fix, command...), Proposal{}
+		return append(fix, command...)
 	}
 	fix = append(fix, lab.Comment("make a snapshot from the data directories of all stopped members, or take a backup:"),
 		lab.OnHost("etcdrill", "salvage", s.DataDir, "--save", "FILE"))
@@ -213,7 +211,7 @@ func (c *cluster) adviseSalvage(usable int) ([]lab.Advice, Proposal) {
 	for _, s := range c.servers {
 		all = append(all, found.HostedServer{Host: s.host.Name, Server: s.Server})
 	}
-	return fix, Proposal{Kind: Restore, Commands: found.AdviseRestore(all)}
+	return append(fix, found.AdviseRestore(all)...)
 }
 
 // explainCut is about members that can't reach the leader, which others can.

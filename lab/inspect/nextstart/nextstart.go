@@ -15,7 +15,6 @@ import (
 	"github.com/etcdrill/etcdrill/lab/etcd/settings"
 	"github.com/etcdrill/etcdrill/lab/hostfs"
 	"github.com/etcdrill/etcdrill/lab/inspect/found"
-	"github.com/etcdrill/etcdrill/lab/inspect/survey"
 	"github.com/etcdrill/etcdrill/lab/supervisor/supervisors"
 )
 
@@ -128,16 +127,12 @@ func CheckMounted(ctx context.Context, e *lab.Env, m *lab.Node) error {
 }
 
 // FindObstacle finds what would keep a member from starting with other data, too. It only finds one in a preview.
-func FindObstacle(ctx context.Context, reader *survey.Reader, m *lab.Node) (found.Obstacle, error) {
+func FindObstacle(ctx context.Context, m *lab.Node) (found.Obstacle, error) {
 	service, isRead := m.Etcd.Service.(previewed)
-	if !isRead || service.Server().Runs() {
+	if !isRead {
 		return found.Obstacle{}, nil
 	}
-	said, err := reader.ReadSaid(ctx, reader.Records.Find(m.Name))
-	if err != nil {
-		return found.Obstacle{}, err
-	}
-	return service.Server().FindObstacle(ctx, m.Host, said), nil
+	return service.Server().FindObstacle(ctx, m.Host)
 }
 
 // RefuseUnmounted is the refusal of CheckMounted.

@@ -33,8 +33,6 @@ func parseStates(states string) (members []memberState) {
 			switch oddity(word) {
 			case "up":
 				m.process = running
-			case oddity(looping):
-				m.process = looping
 			case isLearner, isUnstarted, isRemoved, isVolatile, isUnreadable, isGone:
 				m.oddity = oddity(word)
 			default:

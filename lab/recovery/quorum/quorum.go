@@ -3,7 +3,6 @@ package quorum
 
 import (
 	"context"
-	"errors"
 	"fmt"
 
 	"github.com/etcdrill/etcdrill/lab"
@@ -42,12 +41,7 @@ func (q *RecoverQuorum) Decide(ctx context.Context, e *lab.Env, reader *survey.R
 	if err != nil {
 		return err
 	}
-	choose := func(p *plan.Planner) (plan.Quorum, error) { return p.RecoverQuorum(named) }
-	d, err := decide.With(ctx, reader, choose)
-	if errors.Is(err, plan.ErrChanged) {
-		reader = survey.New(e)
-		d, err = decide.With(ctx, reader, choose)
-	}
+	d, err := decide.With(ctx, reader, func(p *plan.Planner) (plan.Quorum, error) { return p.RecoverQuorum(named) })
 	if err != nil {
 		return err
 	}

@@ -76,7 +76,7 @@ func TestNothingIsHeldWithoutAWayBack(t *testing.T) {
 		"lost its source":   useConfigMap,
 		"has moved": func(f *fakeNode) {
 			pullAlways(f, isUp())
-			f.status().ImageID = "etcd@" + oldDigest
+			f.status().ImageID = "old"
 		},
 		"can't tell": func(f *fakeNode) {
 			pullAlways(f, isUp())

@@ -71,9 +71,7 @@ type directTransport struct{ http.Handler }
 
 func (d directTransport) RoundTrip(r *http.Request) (*http.Response, error) {
 	answer := httptest.NewRecorder()
-	request := httptest.NewRequest(r.Method, r.URL.String(), r.Body)
-	request.Header = r.Header
-	d.ServeHTTP(answer, request)
+	d.ServeHTTP(answer, httptest.NewRequest(r.Method, r.URL.String(), r.Body))
 	return answer.Result(), nil
 }
 
