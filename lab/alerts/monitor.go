@@ -38,7 +38,13 @@ type onset struct {
 
 // isAfter relies on the source's clock only if the polls leave it open.
 func (o onset) isAfter(t time.Time) bool {
-	return o.before.After(t) && (o.after.After(t) || o.claimed.IsZero() || o.claimed.After(t))
+	switch {
+	case !o.before.After(t): // It was already listed then.
+		return false
+	case o.after.After(t): // A later poll still lacked it.
+		return true
+	}
+	return o.claimed.IsZero() || o.claimed.After(t)
 }
 
 // Firing is the time in which an alert with one set of labels fired.

@@ -51,7 +51,10 @@ func (a *Alarms) judge(now []lab.Status) error {
 				text += ", which may not have heard from the leader"
 			}
 			got = append(got, text)
-			found = found || !mayBeStale && (a.Is == "" || strings.EqualFold(alarm, a.Is))
+			isWanted := a.Is == "" || strings.EqualFold(alarm, a.Is)
+			if isWanted && !mayBeStale {
+				found = true
+			}
 		}
 	}
 	switch {

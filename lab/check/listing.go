@@ -22,7 +22,10 @@ type Listing struct {
 }
 
 func (l *Listing) Valid() error {
-	if (l.Absent || l.Refused) && (l.Started != "" || l.Learner != "" || l.Same) || l.Absent && l.Refused {
+	expectsNoEntry := l.Absent || l.Refused
+	describesEntry := l.Started != "" || l.Learner != "" || l.Same
+	expectsBoth := l.Absent && l.Refused
+	if expectsNoEntry && describesEntry || expectsBoth {
 		return lab.KeyErrorf("{absent}, {refused}: expected alone")
 	}
 	return nil

@@ -22,9 +22,7 @@ type Secrets struct {
 	Passwords []string     `doc:"names of the passwords given to etcd, as in do: etcdctl"`
 }
 
-func (*Secrets) Doc() string {
-	return "Find private keys and passwords that others can read"
-}
+func (*Secrets) Doc() string { return "Find private keys and passwords that others can read" }
 
 // ValidIn refuses a password that nothing uses, because no file could have it.
 func (s *Secrets) ValidIn(d *lab.Drill) error {

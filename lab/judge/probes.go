@@ -54,7 +54,8 @@ func listTries(events []lab.Event, probe string) (tries []lab.ProbeSample) {
 	return tries
 }
 
-// listStreaks returns them in the order of their first answers, and the end of the last try. now is as in readProbes.
+// listStreaks returns the streaks in the order of their first answers, and the end of the last try.
+// now is the time of a run that is not over, else 0.
 func listStreaks(tries []lab.ProbeSample, now float64) (streaks []*streak, end float64) {
 	current, end := map[string]*streak{}, now
 	for _, s := range tries {

@@ -50,7 +50,7 @@ type skippedProbes struct {
 	longestStall float64 // seconds
 }
 
-// countSkippedProbes counts those of one kind.
+// countSkippedProbes counts the write probes that were skipped in a period. As many read probes were.
 func (c *evaluation) countSkippedProbes(p period) (skipped skippedProbes) {
 	for _, stall := range c.listStalls() {
 		for _, span := range p.spans {
