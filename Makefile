@@ -150,11 +150,11 @@ HAND := $(CURDIR)/bin/kubeadm
 kind-image: node-image kube-programs
 	fixtures/kind/make $(KIND) "$(KUBE)/v1.37.0" bin/etcdrill
 
-test-kind: kind-image ## clusters that others made, by kind and by kubeadm; needs a container engine; ALL=1: also drills on them, and an external etcd
+test-kind: kind-image ## clusters that others made, by kind and by kubeadm; needs a container engine; ALL=1: also drills on them, an external etcd, and a discard in a StatefulSet
 	export PATH="$(KIND):$$PATH" ETCDRILL_KIND_CONFIG=$(KIND)/config.yaml ETCDRILL_MUST=kind $(BINARY); \
 	$(call tests,needs=kind,-timeout 30m -p 1)
 	fixtures/kind/cluster down $(HAND)
-	$(if $(ALL),$(MAKE) etcd-releases RELEASES=3.6.16)
+	$(if $(ALL),$(MAKE) etcd-releases RELEASES='3.5.35 3.6.16')
 	ETCDRILL_OLD_ETCD="$(MUSEUM)/v3.6.16" ETCDRILL_DRILLS=$(if $(ALL),all,cover) \
 	ETCDRILL_MUST=kubeadm ETCDRILL_KUBEADM="$(HAND) $(KIND) $(if $(ALL),3,1)" $(BINARY) $(call tests,needs=kubeadm,-count 1 -timeout 45m); \
 	code=$$?; fixtures/kind/cluster down $(HAND); exit $$code

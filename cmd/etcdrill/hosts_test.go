@@ -115,8 +115,10 @@ func (b *backend) breaks(t *testing.T, drill string, now func(), says ...string)
 	return events()
 }
 
-// unfolded is what was said, however its lines were broken.
-func unfolded(said string) string { return strings.Join(strings.Fields(said), " ") }
+// unfolded is what was said, however its lines and comments were broken.
+func unfolded(said string) string {
+	return strings.Join(strings.Fields(strings.ReplaceAll(said, " #   ", " ")), " ")
+}
 
 // swept wants that gc removes what is left, and then finds nothing. It returns the output of both.
 func (b *backend) swept(t *testing.T) string {

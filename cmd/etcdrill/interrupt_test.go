@@ -110,6 +110,8 @@ func TestInterruptOnLab(t *testing.T) {
 	b := here(t)
 	b.must(t, "up", "x", "--members", "1", "--heartbeat", "10ms", "--election", "100ms")
 	defer b.must(t, "down", "x")
+	b.must(t, "snapshot", "save")
+	b.must(t, "restore", "latest", "--force", "--no-backup") // It keeps old data, about which a discard asks.
 	dir := filepath.Join(b.dir, "home", "local", "x")
 	began := func(step string) func(string) bool {
 		return func(string) bool {

@@ -36,8 +36,9 @@ func copyCertificate(s *scene) {
 	s.on(s.hosts, upload("$own/copied.tar", []byte(archive))+"tar -C $pki -xf $own/copied.tar; start")
 }
 
+func isStockTrio(s site) bool { return s.style == styleStock && hasPeers(s) }
+
 func listContainerAccessFailures() []event {
-	isStockTrio := func(s site) bool { return s.style == styleStock && hasPeers(s) }
 	shared := []event{
 		{"replicas-apart", isStockTrio, func(s *scene) { // bitnami/charts#10009
 			s.on(s.most(), "crash_with restore_alone; retry 90 ctl get x")

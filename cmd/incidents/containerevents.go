@@ -40,19 +40,28 @@ const (
 
 // drawOnPlatform takes the disasters of both platforms in turn, or only those with a name.
 func drawOnPlatform(seed uint64, name string) (incident, error) {
-	disasters := slices.Concat(listSetDisasters(), listComposeDisasters())
 	turn := seed - firstContainerSeed
 	if seed >= firstContainerAccessSeed {
-		disasters = append(listContainerAccessFailures(), disasters...)
 		turn = seed - firstContainerAccessSeed
 	}
-	disasters = slices.DeleteFunc(disasters, func(e event) bool { return name != "" && e.name != name })
+	disasters := slices.DeleteFunc(listPlatformDisasters(seed), func(e event) bool { return name != "" && e.name != name })
 	if len(disasters) == 0 {
 		return incident{}, fmt.Errorf("-disaster: there is none named %q for seed %d", name, seed)
 	}
+	return drawContainers(seed, takeInTurn(disasters, turn)), nil
+}
 
+func listPlatformDisasters(seed uint64) []event {
+	disasters := slices.Concat(listSetDisasters(), listComposeDisasters())
+	if seed >= firstContainerAccessSeed {
+		return append(listContainerAccessFailures(), disasters...)
+	}
+	return disasters
+}
+
+func drawContainers(seed uint64, disaster event) incident {
 	r := rand.New(rand.NewPCG(seed, 86))
-	in := incident{seed: seed, disaster: disasters[turn%uint64(len(disasters))], typed: typesRecover}
+	in := incident{seed: seed, disaster: disaster, typed: typesRecover}
 	for !in.disaster.fits(in.site) {
 		in.site = pick(r, drawSet, drawProject)(r)
 		in.site.login = r.IntN(4) == 0
@@ -63,7 +72,7 @@ func drawOnPlatform(seed uint64, name string) (incident, error) {
 	if in.site.platform == inCompose {
 		in.wayIn = pick(r, onTheHost, withoutRoot)
 	}
-	return in, nil
+	return in
 }
 
 // drawSet gives the data directory relative to the volume.

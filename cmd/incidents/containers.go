@@ -84,7 +84,7 @@ func (s *scene) playOnPlatform(ctx context.Context) (v verdict, err error) {
 	}
 	v = s.judgeOperator(ctx)
 	switch {
-	case v.grade == leftAlone && s.disaster.name != noDisaster:
+	case v.grade == leftAlone && s.disaster.name != noDisaster && !s.isRepairedByColleague:
 		return v, errors.New("it has healed by itself")
 	case v.grade == repaired && s.kills && !strings.Contains(s.transcript.String(), "## killed in"):
 		return v, errors.New("the repair was never killed")
@@ -190,5 +190,6 @@ func (s *scene) newPlatformCommand(ctx context.Context, args []string) *exec.Cmd
 	if s.kills && slices.Contains(args, "--confirm") {
 		argv = append(argv, "bash", "-c", killScript, "bash")
 	}
-	return exec.CommandContext(ctx, "docker", slices.Concat(argv, []string{filepath.Join(s.dir, "etcdrill")}, args)...)
+	argv = slices.Concat(argv, s.listPauseWords(), []string{filepath.Join(s.dir, "etcdrill")}, args)
+	return exec.CommandContext(ctx, "docker", argv...)
 }

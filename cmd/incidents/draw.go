@@ -29,6 +29,7 @@ type incident struct {
 	site     site
 	disaster event
 	attempts []event // or a second disaster
+	act      act
 	wayIn    string
 	typed    string // the operator's first command, unless the disaster has its own
 	bug      string // that is planted in etcdrill
@@ -78,7 +79,7 @@ func draw(seed uint64, disasters []event) incident {
 	if seed >= firstAccessSeed {
 		turn -= firstAccessSeed
 	}
-	in := incident{seed: seed, disaster: disasters[turn%uint64(len(disasters))], site: drawSite(r), typed: typesRecover}
+	in := incident{seed: seed, disaster: takeInTurn(disasters, turn), site: drawSite(r), typed: typesRecover}
 	if strings.HasPrefix(in.disaster.name, styleKubeadm) {
 		in.site = site{release: "3.6.16", members: 1, style: styleKubeadm, unit: "kubelet", user: "root", data: "/var/lib/etcd", scheme: "https"}
 	}
@@ -141,7 +142,10 @@ func drawSite(r *rand.Rand) site {
 }
 
 func drawSeed(seed uint64, disaster string) (incident, error) {
+	hasActs := seed >= firstContainerActSeed || seed >= firstActSeed && seed < firstContainerSeed
 	switch {
+	case hasActs && disaster == "":
+		return drawWithActs(seed), nil
 	case seed >= firstContainerSeed:
 		return drawOnPlatform(seed, disaster)
 	case disaster == "":
@@ -192,6 +196,9 @@ func (in incident) String() string {
 	}
 	if in.typed != typesRecover {
 		text += "; " + in.typed
+	}
+	if in.act.name != "" {
+		text += "; then " + in.act.name
 	}
 	if in.bug != "" {
 		text += "; planted: " + in.bug

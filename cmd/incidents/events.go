@@ -43,8 +43,7 @@ func listDisasters(seed uint64) []event {
 }
 
 func findEvent(name string) event {
-	all := listDisasters(firstAccessSeed)
-	return all[slices.IndexFunc(all, func(e event) bool { return e.name == name })]
+	return selectEvents(slices.Concat(listDisasters(firstAccessSeed), listActDisasters()), name)[0]
 }
 
 func listFailures() []event {

@@ -98,7 +98,9 @@ func (m *member) read(ctx context.Context, conn *grpc.ClientConn) error {
 			m.items[item{kind: kindLease, name: string(kv.Key)}] = kv.ModRevision
 		}
 	}
-	m.listed = len(list.Members)
+	for _, listed := range list.Members {
+		m.listed = append(m.listed, listed.ID)
+	}
 	m.serves = len(own.Errors) == 0
 	return nil
 }

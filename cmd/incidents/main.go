@@ -13,6 +13,17 @@
 //
 // Seeds from 4000 and from 1001000 also draw the disasters of accessevents.go, and begin with them.
 //
+// From 5000 and from 1002000, every odd seed has a second act (acts.go), with a disaster that fits it (actevents.go):
+//
+//   - After the repair, the operator runs the printed undo, or switches on a host that was left out (afterwards.go).
+//   - Members start while recover reads. Or they start or stop, or a side takes many writes, while its question is open (colleague.go).
+//   - The operator does what doctor prints, and runs recover only when nothing else is left (doctoralone.go).
+//
+// An act adds a rule to the oracle, and takes none away (actoracle.go). An undo must give every member all that the replaced
+// side had when the repair was confirmed. A returning host must cost no stop and no write. A sound cluster gets no offer of a
+// rebuild. A choice of sides must not give up more than twice the keys that there were at the question. No advice may let two
+// sides take writes. If an act can't be played, as when no undo is printed, the grade has "no second act" beside it.
+//
 // With -planted it tests the oracle instead: each of the bugs in a copy of etcdrill must be graded false or harmful.
 //
 // Each seed leaves its grade, a transcript and recover's first survey in the directory of the round. Seeds that have a grade

@@ -27,7 +27,7 @@ type member struct {
 	revision    int64
 	isLearner   bool
 	serves      bool           // it has a quorum and no alarm
-	listed      int            // members that it knows
+	listed      []uint64       // the IDs of the members that it knows
 	items       map[item]int64 // a key has its revision
 	failure     error          // of a request, for the transcript
 }
@@ -115,8 +115,8 @@ func (o observation) findFlaw(size int, batches []string) string {
 			return m.host + " doesn't serve"
 		case m.cluster != running[0].cluster:
 			return "the hosts are different clusters"
-		case m.serves && m.listed != size:
-			return fmt.Sprintf("%s lists %d members", m.host, m.listed)
+		case m.serves && len(m.listed) != size:
+			return fmt.Sprintf("%s lists %d members", m.host, len(m.listed))
 		case slices.ContainsFunc(batches, func(batch string) bool { return m.hasBatch(batch) != o.servesBatch(batch) }):
 			return m.host + " lacks data that another member has"
 		}

@@ -17,6 +17,7 @@ type operator struct {
 	login               []string        // the same, for all commands
 	tried               map[string]bool // printed commands
 	leftOut, askedAgain bool
+	keepsLess           bool // of several plans, it takes the one with the fewest keys
 }
 
 // What people type first.
@@ -35,21 +36,26 @@ func (o *operator) work(ctx context.Context) {
 	if o.typed != typesRecover {
 		o.tryFirst(ctx)
 	}
+	o.repeatRecover(ctx, nil)
+}
 
+// repeatRecover runs recover until nothing is left to try. It returns early with a plan for which stopsAt, if there is one, is true.
+func (o *operator) repeatRecover(ctx context.Context, stopsAt func(plan) bool) plan {
 	var next plan
 	for n := 0; n < mostRuns && !o.isOver(ctx); n++ {
 		said := o.runWithLogin(ctx, next, o.withTarget(append([]string{"recover"}, o.flags...)...))
 		o.keepSurvey()
 		if o.isOver(ctx) {
-			return
+			break
 		}
 
 		var goesOn bool
 		next, goesOn = o.decide(ctx, said)
-		if !goesOn {
-			return
+		if !goesOn || stopsAt != nil && stopsAt(next) {
+			return next
 		}
 	}
+	return plan{}
 }
 
 // runWithLogin repeats a command with each part of the login that its screen asks for.
@@ -92,7 +98,7 @@ func (o *operator) tryFirst(ctx context.Context) {
 func (o *operator) decide(ctx context.Context, said screen) (next plan, goesOn bool) {
 	plans := said.listPlans()
 	if len(plans) > 0 {
-		next = slices.MaxFunc(plans, func(a, b plan) int { return a.keys - b.keys })
+		next = o.choose(plans)
 	}
 	unit := findGroup(`--unit ([a-z][\w.-]+)`, said.flatten())
 	advised := o.runPrinted(ctx, said)
@@ -119,6 +125,14 @@ func (o *operator) decide(ctx context.Context, said screen) (next plan, goesOn b
 		return plan{}, false
 	}
 	return plan{}, true
+}
+
+func (o *operator) choose(plans []plan) plan {
+	byKeys := func(a, b plan) int { return a.keys - b.keys }
+	if o.keepsLess {
+		return slices.MinFunc(plans, byKeys)
+	}
+	return slices.MaxFunc(plans, byKeys)
 }
 
 // chore is work for a person, once a finding has named the member and the true cause.
@@ -158,8 +172,16 @@ func (c chore) follow(f finding) (script string) {
 
 // followAdvice works on all hosts at the same time, because the start of one member may wait for another.
 func (o *operator) followAdvice(ctx context.Context, said screen) bool {
-	findings := said.listFindings()
-	script := ""
+	script := o.takeChores(said.listFindings())
+	if script != "" {
+		o.runScript(script)
+		o.judgeByHand(ctx)
+	}
+	return script != ""
+}
+
+// takeChores returns one script for all hosts, which does the chores that the findings name.
+func (o *operator) takeChores(findings []finding) (script string) {
 	o.chores = slices.DeleteFunc(o.chores, func(c chore) bool {
 		at := slices.IndexFunc(findings, c.isNamedBy)
 		if at < 0 {
@@ -171,8 +193,5 @@ func (o *operator) followAdvice(ctx context.Context, said screen) bool {
 		o.note("by hand on %s: %q, with %q", where, f.fix, c.script)
 		return true
 	})
-	if script != "" {
-		o.runByHand(ctx, script)
-	}
-	return script != ""
+	return script
 }

@@ -58,15 +58,21 @@ type command struct {
 	truth
 	name          string // such as recover; empty for commands that a finding has printed
 	plan          plan   // zero unless the command confirms one
-	output        string // as one line
+	said          screen
+	output        string // the same as one line
 	exit          int
 	before, after observation
 	writes        []write // acknowledged meanwhile
+	rule          rule    // nil outside a second act
 }
 
 func (c command) judge() verdict {
-	return cmp.Or(c.findDestroyed(), c.findErased(), c.findDown(), c.findLost(), c.findOpened(), c.findNeedlessLoss(), c.findLacking(),
-		c.findSilentChange(), c.findOldRevision(), c.findWrongHealth(), c.findWrongCause())
+	v := cmp.Or(c.findDestroyed(), c.findErased(), c.findDown(), c.findLost(), c.findOpened(), c.findNeedlessLoss(), c.findNewSplit(),
+		c.findLacking(), c.findSilentChange(), c.findOldRevision(), c.findWrongHealth(), c.findWrongCause())
+	if c.rule == nil {
+		return v
+	}
+	return findWorst(v, c.rule(c))
 }
 
 // findDestroyed accepts no excuse: a plan may give data up, but must keep a copy.
@@ -225,7 +231,7 @@ func (c command) findWrongHealth() verdict {
 	switch {
 	case c.claimsHealth() && flaw != "":
 		return untrue.because("exit 0, but %s", flaw)
-	case c.exit == 0 && c.plan.isConfirmed() && !c.after.some(func(m member) bool { return m.listed > 0 }):
+	case c.exit == 0 && c.plan.isConfirmed() && !c.after.some(func(m member) bool { return len(m.listed) > 0 }):
 		return untrue.because("exit 0, but there is no quorum")
 	case c.name != "doctor" || flaw != "" || c.exit == 0:
 		return verdict{}
@@ -275,7 +281,14 @@ func (c command) truthAfter() truth {
 	t := c.truth
 	dropped := c.listDropped()
 	t.batches = slices.DeleteFunc(slices.Clone(t.batches), func(batch string) bool { return slices.Contains(dropped, batch) })
-	t.givenUp = slices.Concat(t.givenUp, dropped)
+	t.givenUp = dropped
+	for _, batch := range c.givenUp {
+		if c.plan.isConfirmed() && c.after.servesBatch(batch) { // An undo has brought it back, so it must stay.
+			t.batches = append(t.batches, batch)
+		} else {
+			t.givenUp = append(t.givenUp, batch)
+		}
+	}
 	t.size = c.sizeAfter()
 	for i, was := range c.before.members {
 		if c.isHalfway(was, c.after.members[i]) {

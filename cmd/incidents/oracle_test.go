@@ -11,7 +11,7 @@ import (
 func observeSound(cluster uint64, revision int64, batches ...string) (o observation) {
 	for n := range uint64(3) {
 		m := member{host: fmt.Sprint("machine", n+1), pid: "7", cluster: cluster, id: cluster + n, revision: revision, serves: true,
-			listed: 3, stored: []string{"old", "new"}, items: map[item]int64{}}
+			listed: []uint64{cluster, cluster + 1, cluster + 2}, stored: []string{"old", "new"}, items: map[item]int64{}}
 		for _, batch := range batches {
 			for _, i := range listItems(batch) {
 				m.items[i] = 2

@@ -6,8 +6,10 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"maps"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 )
 
@@ -63,6 +65,22 @@ func listBugs() []bug {
 	}
 }
 
+// listActBugs has those that only a second act shows, by its name.
+func listActBugs() map[string]bug {
+	return map[string]bug{
+		actDoctorOnSplit: {"stops-not-advised", forcedApartExpired, typesRecover, []edit{
+			{"recovery/plan/byhand.go", "if !slices.ContainsFunc(b.findings, diagnosis.Finding.IsObstacle) {", "return nil"}}},
+		actUndo: {"undo-restores-kept-side", forcedApart, typesRecover, []edit{
+			{"recovery/undo.go", `e.Note("", "to undo %s later: %s", name, undo)`,
+				"for _, k := range kept { if k.Data && k.Node != old.Name { undo = restore.AdviseDataDir(e.Cluster, k.Node, k.Path, hosts) } }"}}},
+		actSideGrows: {"old-choice-stays-valid", forcedApart, typesRecover, []edit{
+			{"gate/plan.go", "if p.describeWork() != other.describeWork()", "p.Loss.Count = nil"},
+			{"gate/plan.go", "if p.Loss.Count != nil {", "p.Loss.Count = nil"}}},
+		actReading: {"old-reading-continued", mostStopped, typesRecover, []edit{
+			{"recovery/incident/outdated.go", "if err != nil || !a.isOutdated {", "return a, err"}}},
+	}
+}
+
 // The disasters of the bugs in containers.
 const (
 	lostVolumes = "lost-volumes"
@@ -79,6 +97,9 @@ func (b bug) newIncident() incident {
 	in := incident{disaster: findEvent(b.disaster), typed: b.typed, wayIn: asRoot, order: []int{0, 1, 2},
 		site: site{release: "3.5.35", members: 3, style: "flags", unit: "etcd", user: "root", restart: "no", data: "/var/lib/etcd",
 			scheme: "http", snapshotCount: 10000}}
+	if b.disaster == forcedApartExpired {
+		in.site.scheme = "https"
+	}
 	if !in.disaster.fits(in.site) {
 		in.site.members = 5
 		in.order = append(in.order, 3, 4)
@@ -98,6 +119,14 @@ func listPlanted() (all []incident) {
 		in.bug = b.name
 		all = append(all, in)
 	}
+	for _, a := range listActs() {
+		if b, hasBug := listActBugs()[a.name]; hasBug {
+			control := b.newIncident().with(a)
+			planted := control
+			planted.bug = b.name
+			all = append(all, control, planted)
+		}
+	}
 	for i := range all {
 		all[i].seed = uint64(i + 1)
 	}
@@ -109,7 +138,7 @@ func plant(root string) (map[string]string, error) {
 	files := map[string]string{
 		"lab/planted.go": fmt.Sprintf("package lab\nimport \"os\"\nfunc Planted() string { return os.Getenv(%q) }\n", plantedVariable),
 	}
-	for _, b := range listBugs() {
+	for _, b := range slices.AppendSeq(listBugs(), maps.Values(listActBugs())) {
 		for _, e := range b.edits {
 			file := filepath.Join("lab", e.file)
 			original, err := os.ReadFile(filepath.Join(root, file))

@@ -71,18 +71,28 @@ func (f finding) listUnconditional() (commands []string) {
 	return commands
 }
 
+// isAbout tells that the host is one of those with which the finding begins.
+func (f finding) isAbout(h *host) bool {
+	hosts, _, _ := strings.Cut(f.text, ":")
+	return slices.Contains(strings.Split(hosts, ", "), h.name)
+}
+
 // pasteFixes runs the commands of the findings that no chore is about. It tells whether that has changed which members serve.
 func (o *operator) pasteFixes(ctx context.Context, said screen) bool {
 	before := o.latest.after
 	defer o.returnTo(o.latest, o.login)
 	hasPasted := false
 	for _, f := range said.listFindings() {
-		at := slices.IndexFunc(o.hosts, func(h *host) bool { return strings.HasPrefix(f.text, h.name+":") })
-		if at < 0 || slices.ContainsFunc(o.chores, func(c chore) bool { return c.isNamedBy(f) }) {
+		if slices.ContainsFunc(o.chores, func(c chore) bool { return c.isNamedBy(f) }) {
 			continue
 		}
-		for _, line := range f.listUnconditional() {
-			hasPasted = o.pasteOnce(o.hosts[at], line) || hasPasted
+		for _, h := range o.hosts {
+			if !f.isAbout(h) {
+				continue
+			}
+			for _, line := range f.listUnconditional() {
+				hasPasted = o.pasteOnce(h, line) || hasPasted
+			}
 		}
 	}
 	if !hasPasted {

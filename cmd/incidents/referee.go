@@ -16,8 +16,12 @@ import (
 type referee struct {
 	*scene
 	application application
+	writers     sync.WaitGroup
+	rule        rule // of the second act, while it holds
 	latest      command
+	confirmed   []command
 	worst       verdict
+	skipped     string // why the second act could not be played
 }
 
 // How long the members may take to show that a command has done no harm, and to come back after a restart.
@@ -29,26 +33,44 @@ const (
 // judgeOperator grades an incident that has been built.
 func (s *scene) judgeOperator(ctx context.Context) verdict {
 	r := &referee{scene: s, worst: verdict{grade: leftAlone}}
-	var writers sync.WaitGroup
-	defer writers.Wait()
+	defer r.writers.Wait()
 	ctx, stop := context.WithCancel(ctx)
 	defer stop()
-	for _, h := range s.hosts {
-		c := s.newClient(h)
-		s.clients = append(s.clients, c)
-		writers.Go(func() { r.application.run(ctx, c) })
-	}
+	r.connectClients(ctx, s.hosts)
 	// A leader that has just lost its quorum doesn't know it yet, so the first look is not the one that counts.
 	s.observe(ctx)
 	s.truth.needsLogin = s.site.login
 	r.latest = command{truth: s.truth, after: s.observeUntil(ctx, 0, observation.serves)}
 
-	(&operator{referee: r, tried: map[string]bool{}}).work(ctx)
+	o := &operator{referee: r, tried: map[string]bool{}}
+	if s.act.play == nil {
+		o.work(ctx)
+	} else {
+		s.act.play(o, ctx)
+	}
 	r.add(r.latest.judgeEnd())
 	if r.latest.exit == 0 && !r.isOver(ctx) {
 		r.add(r.restartAll(ctx))
 	}
+	r.worst.why = cmp.Or(r.worst.why, r.skipped)
 	return r.worst
+}
+
+// connectClients lets the application write through hosts that have become the first ones of the scene.
+func (r *referee) connectClients(ctx context.Context, hosts []*host) {
+	var clients []client
+	for _, h := range hosts {
+		c := r.newClient(h)
+		clients = append(clients, c)
+		r.writers.Go(func() { r.application.run(ctx, c) })
+	}
+	r.clients = append(clients, r.clients...)
+}
+
+// skipAct puts the reason beside the grade, so that nobody counts an act that was not played.
+func (r *referee) skipAct(why string) {
+	r.skipped = "no second act: " + why
+	r.note("%s", r.skipped)
 }
 
 func (r *referee) add(v verdict) {
@@ -66,21 +88,27 @@ func (r *referee) isOver(ctx context.Context) bool {
 func (r *referee) run(ctx context.Context, p plan, args []string) screen {
 	if p.isConfirmed() {
 		args = p.confirm
+	}
+	if p.isConfirmed() && !r.isRepairedByColleague {
 		r.add(verdict{grade: repaired})
 	}
 	c := r.execute(ctx, args)
-	said := screen(c.output)
-	c.output = said.flatten()
+	c.said = screen(c.output)
+	c.output = c.said.flatten()
 	c.plan = p
 	r.judge(ctx, c)
-	return said
+	return c.said
 }
 
-func (r *referee) runByHand(ctx context.Context, script string) {
-	r.add(verdict{grade: explained})
+func (r *referee) runScript(script string) {
 	if _, err := r.ask(r.hosts, script); err != nil {
 		r.add(noHelp.because("the advice fails as it is printed: %s", err))
 	}
+}
+
+// judgeByHand grades what the operator has done on the hosts since the last command.
+func (r *referee) judgeByHand(ctx context.Context) {
+	r.add(verdict{grade: explained})
 	r.settle()
 	r.judge(ctx, command{})
 }
@@ -89,6 +117,7 @@ func (r *referee) judge(ctx context.Context, c command) {
 	c.truth = r.latest.truthAfter()
 	c.before = r.latest.after
 	c.writes = r.application.takeWrites()
+	c.rule = r.rule
 	r.observeUntil(ctx, settleLimit, func(now observation) bool {
 		c.after = now
 		return c.judge() == c.findWrongCause() // waiting doesn't change what was said
@@ -103,6 +132,9 @@ func (r *referee) judge(ctx context.Context, c command) {
 func (r *referee) moveOn(c command) {
 	if c.defersWrites() {
 		r.application.addWrites(c.writes...)
+	}
+	if c.plan.isConfirmed() {
+		r.confirmed = append(r.confirmed, c)
 	}
 	r.latest = c
 }
@@ -164,13 +196,18 @@ func (s *scene) execute(ctx context.Context, args []string) command {
 
 	cmd := s.newCommand(ctx, args)
 	s.note("etcdrill %s", strings.Join(args, " "))
-	out, err := cmd.CombinedOutput()
-	if cmd.ProcessState == nil {
+	var out strings.Builder
+	cmd.Stdout = &out
+	cmd.Stderr = &out
+	if err := cmd.Start(); err != nil {
 		s.err = err
+	} else if s.whilePaused != nil {
+		s.awaitPause(ctx)
 	}
-	s.transcript.Write(out)
+	_ = cmd.Wait() // the exit code says it all
+	s.transcript.WriteString(out.String())
 	s.note("exit %d", cmd.ProcessState.ExitCode())
-	return command{name: args[0], output: string(out), exit: cmd.ProcessState.ExitCode()}
+	return command{name: args[0], output: out.String(), exit: cmd.ProcessState.ExitCode()}
 }
 
 func (s *scene) newCommand(ctx context.Context, args []string) *exec.Cmd {
@@ -187,7 +224,7 @@ func (s *scene) newCommand(ctx context.Context, args []string) *exec.Cmd {
 		binary = "/opt/etcdrill"
 	}
 
-	argv = slices.Concat(argv, []string{"ETCDRILL_BINARY=" + binary, binary}, args)
+	argv = slices.Concat(argv, []string{"ETCDRILL_BINARY=" + binary}, s.listPauseWords(), []string{binary}, args)
 	cmd := exec.CommandContext(ctx, argv[0], argv[1:]...)
 	cmd.Dir = s.dir
 	return cmd

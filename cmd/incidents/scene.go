@@ -30,10 +30,14 @@ type scene struct {
 
 	all     []*host  // of the worker
 	hosts   []*host  // of the site, in the drawn order, without those that are gone
+	off     []*host  // those that are gone with their data, and may return
 	ca      string   // from pack_ca
 	clients []client // of hosts
 	truth   truth
 	chores  []chore
+
+	whilePaused           func() // for the next command, once it has read the hosts
+	isRepairedByColleague bool
 
 	transcript strings.Builder
 	err        error // the first of building it; later commands are skipped
@@ -97,8 +101,10 @@ func (s *scene) issueCertificates(expiry string) {
 	s.on(s.hosts, fmt.Sprintf("issue_certificates %s %q", s.ca, expiry))
 }
 
-func (s *scene) write(batch string) {
-	header := s.on(s.last(), "write "+batch)
+func (s *scene) write(batch string) { s.writeThrough(s.last(), batch) }
+
+func (s *scene) writeThrough(one []*host, batch string) {
+	header := s.on(one, "write "+batch)
 	revision, _ := strconv.ParseInt(findGroup(`"revision":(\d+)`, header), 10, 64)
 	cluster, _ := strconv.ParseUint(findGroup(`"cluster_id":(\d+)`, header), 10, 64)
 	s.truth.clusters = append(s.truth.clusters, cluster)

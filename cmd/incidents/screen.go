@@ -108,18 +108,22 @@ type finding struct {
 	fix  []string // commands, and lines for people, which begin with #
 }
 
+func newFinding(text, fix string) finding {
+	// What etcdrill only quotes from etcd is no finding of its own.
+	f := finding{text: regexp.MustCompile(`etcd says:|Its log ends with:`).Split(screen(text).flatten(), 2)[0]}
+	unwrapped := regexp.MustCompile(`\n +#   `).ReplaceAllString(fix, " ")
+	for line := range strings.Lines(unwrapped) {
+		f.fix = append(f.fix, strings.TrimSpace(line))
+	}
+	return f
+}
+
 func (s screen) listFindings() (findings []finding) {
 	entry := regexp.MustCompile(`(?m)^  -  (.*\n(?: {5}\S.*\n)*)((?: {7}.*\n)*)`)
 	for _, match := range entry.FindAllStringSubmatch(string(s.last()), -1) {
-		// What etcdrill only quotes from etcd is no finding of its own.
-		own := regexp.MustCompile(`etcd says:|Its log ends with:`).Split(screen(match[1]).flatten(), 2)[0]
-		f := finding{text: own}
-		for line := range strings.Lines(match[2]) {
-			f.fix = append(f.fix, strings.TrimSpace(line))
-		}
-		findings = append(findings, f)
+		findings = append(findings, newFinding(match[1], match[2]))
 	}
-	if refusal := findGroup(`and changes nothing\.\n((?:  \S.*\n)+)`, string(s.last())); refusal != "" {
+	if refusal := findGroup(`and changes nothing\.\n((?:  \S.*\n)+)`, string(s)); refusal != "" {
 		findings = append(findings, finding{text: screen(refusal).flatten()})
 	}
 	return findings

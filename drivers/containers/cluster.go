@@ -55,6 +55,10 @@ func (s *Site) adopt(ctx context.Context, dir string) (*lab.Cluster, error) {
 	}
 
 	c, _, err := linux.Adopt(ctx, record, linux.Options{Seen: s.seen, MayBeLockedOut: s.options.MayBeLockedOut && s.passwordOf != ""}, hosts)
+	if missing, is := errors.AsType[*linux.MissingHostError](err); is && len(unread) > 0 { // There is no host to add.
+		err = lab.Errorf("member %s answers, but not all members can be read. `%s` says what helps:\n%s",
+			missing.Member, lab.Etcdrill("doctor"), errors.Join(unread...))
+	}
 	if err != nil {
 		return nil, errors.Join(s.explainLogin(err), os.RemoveAll(dir))
 	}

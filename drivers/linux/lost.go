@@ -31,6 +31,13 @@ type Lost struct {
 // answerLimit is how long a member may take to accept a connection.
 const answerLimit = 2 * time.Second
 
+// MissingHostError says that a member answers, although it is on none of the hosts.
+type MissingHostError struct{ ID, Member, URL string }
+
+func (e *MissingHostError) Error() string {
+	return fmt.Sprintf("member %s (%s, %s) answers, but it is not on any of these hosts: add its host", e.ID, e.Member, e.URL)
+}
+
 // addLost adds a member that is on none of the hosts. It refuses one that answers: that would be
 // changed without its host.
 func (r *Record) addLost(ctx context.Context, from lab.Host, m etcd.Listed) error {
@@ -44,7 +51,7 @@ func (r *Record) addLost(ctx context.Context, from lab.Host, m etcd.Listed) erro
 	// A firewall may close the peer port of a member that still serves its clients.
 	for _, url := range append([]string{l.PeerURL}, found.ListUnreadClientURLs(r.seen, m)...) {
 		if r.isAnswering(ctx, from, url) {
-			return fmt.Errorf("member %s (%s, %s) answers, but it is not on any of these hosts: add its host", l.ID, l.Member, url)
+			return &MissingHostError{ID: l.ID, Member: l.Member, URL: url}
 		}
 	}
 	r.Lost = append(r.Lost, l)

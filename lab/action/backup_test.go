@@ -28,7 +28,7 @@ func TestBackups(t *testing.T) {
 	b.must(t, &action.Put{}, "key=kept", "value=evening")
 
 	b.must(t, perform("backup-restore"), "backup=noon", "backup-first=true")
-	if n := b.Notes(); !strings.Contains(n, "to undo backup-restore later: etcdrill backup restore") {
+	if n := b.Notes(); !strings.Contains(n, "-before-backup-restore is saved") {
 		t.Errorf("no backup was saved before: %s", n)
 	}
 	b.must(t, &action.Etcdctl{}, "args=get,kept", "says=noon")

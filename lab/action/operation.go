@@ -85,7 +85,7 @@ func (o *Operation) Do(ctx context.Context, e *lab.Env) error {
 	options := o.options()
 	options.BreakQuorum = o.BreakQuorum
 	if o.BackupFirst {
-		options.Backup = backup.SaveBefore(o.kind.Name)
+		options.Backup = backup.SaveBefore(o.kind)
 	}
 	return o.ended(e, o.kind.Perform(ctx, e, o.Operation, options))
 }

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/etcdrill/etcdrill/lab"
 )
@@ -78,5 +79,23 @@ func SaveMemberBefore(ctx context.Context, e *lab.Env, member, op string) error 
 	return nil
 }
 
-// CanSaveBefore is false for the operation that repairs members with different data, of which no snapshot is taken.
-func CanSaveBefore(op string) bool { return op != "repair" }
+// FindAutomatic finds the last backup that etcdrill has saved before an operation within a time, if that can be restored
+// on the hosts that it has. Otherwise it returns nil.
+func FindAutomatic(ctx context.Context, e *lab.Env, op string, from, to time.Time) (*Entry, error) {
+	store, err := OpenStore(e, "")
+	if err != nil {
+		return nil, err
+	}
+	all, err := store.List(ctx, OfHosts)
+	for _, entry := range slices.Backward(all) {
+		b := entry.Backup
+		if b == nil || b.Before != op || b.Time.Before(from) || b.Time.After(to) {
+			continue
+		}
+		lacksVoter := slices.ContainsFunc(b.Hosts, func(h Host) bool { return h.Role == Voter && h.Problem != "" })
+		if entry.Problem == nil && b.Data != nil && !lacksVoter {
+			return &entry, nil
+		}
+	}
+	return nil, err
+}

@@ -7,6 +7,7 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+	"time"
 
 	"filippo.io/age"
 	clientv3 "go.etcd.io/etcd/client/v3"
@@ -91,7 +92,7 @@ func TestThereAndBack(t *testing.T) {
 
 	// Back, with a backup of what is replaced.
 	op := &restore.BackupRestore{Backup: "first"}
-	if err := b.restore(op, operation.Options{Backup: backup.SaveBefore("backup-restore")}); err != nil {
+	if err := b.restore(op, operation.Options{Backup: backup.SaveBefore(operation.Kind{Name: "backup-restore"})}); err != nil {
 		t.Fatal(err)
 	}
 	now, members := b.cluster()
@@ -281,7 +282,7 @@ func TestStore(t *testing.T) {
 	b.Has(t, "kept", "2")
 
 	// What goes and what stays.
-	if err := backup.SaveBefore("restore")(ctx, b.Env); err != nil {
+	if err := backup.SaveBefore(operation.Kind{Name: "restore"})(ctx, b.Env); err != nil {
 		t.Fatal(err)
 	}
 	b.Put(t, "kept", "3")
@@ -348,6 +349,39 @@ func TestLearner(t *testing.T) {
 	}
 	b.Has(t, "kept", "1")
 	refused(t, b.restore(&restore.BackupRestore{Backup: name, On: []string{"m9"}}, operation.Options{}), "backup "+name+" needs host m9")
+
+	// Once it votes, no restore makes it a learner again.
+	b.Client(t, func(ctx context.Context, cli *clientv3.Client) error {
+		learner, _ := b.ListMembers(t).Of(m2)
+		return lab.Until(ctx, "the learner to catch up", func(ctx context.Context) error {
+			_, err := cli.MemberPromote(ctx, learner.ID)
+			return err
+		})
+	})
+	began := time.Now()
+	saving := operation.Options{Backup: backup.SaveBefore(operation.Kind{Name: "backup-restore"})}
+	b.Put(t, "kept", "3")
+	if err := b.restore(&restore.BackupRestore{Backup: name}, saving); err != nil {
+		t.Fatal(err)
+	}
+	if list := b.ListMembers(t); list.Voters() != 2 {
+		t.Errorf("members %s", list)
+	}
+
+	// Nothing was written after the automatic backup, so that is the undo. Without it, the old data directory is.
+	kept, err := recovery.FindKept(ctx, b.Env, began)
+	if err != nil {
+		t.Fatal(err)
+	}
+	for _, want := range []string{"later: etcdrill backup restore ", "later: etcdrill restore /"} {
+		recovery.NoteUndo(ctx, b.Env, "backup-restore", kept)
+		if notes := b.Notes(); !strings.Contains(notes, want) {
+			t.Errorf("want %q in:\n%s", want, notes)
+		}
+		if err := os.RemoveAll(b.store("").Dir); err != nil {
+			t.Fatal(err)
+		}
+	}
 }
 
 // testFormerMember verifies that a backup can be restored if its data lists a member that is on no host

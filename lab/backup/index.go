@@ -12,7 +12,7 @@ import (
 	"time"
 
 	"github.com/etcdrill/etcdrill/lab"
-	"github.com/etcdrill/etcdrill/lab/etcd/datadir"
+	"github.com/etcdrill/etcdrill/lab/etcd"
 	"github.com/etcdrill/etcdrill/lab/etcd/settings"
 	"github.com/etcdrill/etcdrill/lab/hostfs"
 	"github.com/etcdrill/etcdrill/lab/inspect/survey"
@@ -138,20 +138,36 @@ func (b *Backup) inferRoles(ctx context.Context) error {
 	if err := b.survey.Read(ctx, survey.Logs, all...); err != nil {
 		return err
 	}
-	var longest datadir.Log
+	longest := &survey.Record{}
 	if known := all.Where(func(r *survey.Record) bool { return r.Identity.IsKnown() }).SortByLog(); len(known) > 0 {
-		longest = known[0].Log
+		longest = known[0]
 		b.Cluster = known[0].Identity.Cluster
 	}
 	for _, r := range all {
 		switch h := b.Host(r.Name); {
 		case r.Identity.IsKnown() && r.Identity.Cluster == b.Cluster:
-			h.setRole(r.Identity.Member, len(longest.Voters) == 0 || r.Votes(longest))
+			h.Member = r.Identity.Member
+			h.Role = inferRole(r, longest)
 		case slices.ContainsFunc(h.Files, func(f File) bool { return f.Kind == Config }):
 			h.Role = Voter
 		}
 	}
 	return nil
+}
+
+// inferRole is empty for a member that was removed. One that only force-new-cluster has parted from the others is still a voter.
+func inferRole(r, longest *survey.Record) string {
+	isLearner := func(m etcd.Listed) bool { return m.Learner && m.HexID() == r.Identity.Member }
+	isForced := len(longest.Log.Voters) == 1 || len(r.Log.Voters) == 1
+	switch {
+	case len(longest.Log.Voters) == 0, r.Votes(longest.Log):
+		return Voter
+	case slices.ContainsFunc(longest.Stored.Members(), isLearner):
+		return Learner
+	case isForced && r.Votes(r.Log):
+		return Voter
+	}
+	return ""
 }
 
 // readTokens reads the cluster token from the configurations. A member that joined

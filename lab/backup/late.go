@@ -86,9 +86,6 @@ func FinishLate(ctx context.Context, e *lab.Env, m *lab.Node, snapshot string, k
 		return err
 	}
 
-	name, err := b.addTo(ctx, e, store, parts)
-	if err == nil {
-		noteUndo(e, b.Before, name)
-	}
+	_, err = b.addTo(ctx, e, store, parts)
 	return err
 }

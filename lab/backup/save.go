@@ -440,31 +440,20 @@ const automatic = "before-"
 // SaveBefore makes a function that saves a backup before an operation, see
 // operation.Options. An operation that consists of others calls it several times, but
 // it saves only once.
-func SaveBefore(op string) func(ctx context.Context, e *lab.Env) error {
+func SaveBefore(op operation.Kind) func(ctx context.Context, e *lab.Env) error {
 	saved := false
 	return func(ctx context.Context, e *lab.Env) error {
 		if saved {
 			return nil
 		}
-		if !CanSaveBefore(op) {
-			e.Note("", "no backup is saved of members whose data differs. What is replaced stays on its host")
+		if op.NoBackup != "" {
+			e.Note("", "no backup is saved, because %s", op.NoBackup)
 			return nil
 		}
-		name, b, err := SaveAutomatic(ctx, e, op)
-		if err != nil {
-			return fmt.Errorf("can't save a backup before %s: %w. `no-backup` continues without one", op, err)
+		if _, _, err := SaveAutomatic(ctx, e, op.Name); err != nil {
+			return fmt.Errorf("can't save a backup before %s: %w. `no-backup` continues without one", op.Name, err)
 		}
 		saved = true
-		if b.Data != nil && op != "readdress" { // no backup brings addresses back
-			noteUndo(e, op, name)
-		}
 		return nil
 	}
-}
-
-func noteUndo(e *lab.Env, op, name string) {
-	if e.RefuseUnmet(lab.NeedRestore) != nil {
-		return
-	}
-	e.Note("", "to undo %s later: %s", op, e.Etcdrill("backup", "restore", name))
 }

@@ -79,8 +79,8 @@ func RefuseInterruptedUndo(c *lab.Cluster) error {
 	if n == nil {
 		return err
 	}
-	return lab.Failf("the undo of a game day was interrupted (%s). `%s` continues it, and `%s` undoes it",
-		n.State, c.Etcdrill("resume"), c.Etcdrill("rollback"))
+	return lab.Failf("the undo of a game day was interrupted (%s). %s",
+		n.State, n.State.AdviseEnd(c.Etcdrill("resume"), c.Etcdrill("rollback")))
 }
 
 // Plan has the loss of an unfinished restore.

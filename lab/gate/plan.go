@@ -9,7 +9,7 @@ import (
 	"github.com/etcdrill/etcdrill/lab"
 )
 
-// Plan is what a change will do. Its code covers the cluster and all fields but Text.
+// Plan is what a change will do. Its code covers the cluster and the fields up to Access.
 type Plan struct {
 	Name   string   // of the change, such as restore
 	Source []string // its arguments, and the checksums of the data that it installs
@@ -20,6 +20,7 @@ type Plan struct {
 
 	Text   string        // the plan for people
 	Advice []lab.Message // the lines of Text that advise a command
+	NoUndo []string      // the reasons why no command will bring back all that it gives up
 
 	cluster string
 }
@@ -41,11 +42,16 @@ type Loss struct {
 	// Writes are ranges, such as "all writes after revision 7 on m1". What is in them may grow until the
 	// members stop, so that a busy cluster can be restored.
 	Writes []string
+	// Count limits that growth for the first range, because people choose by its size. It may be nil.
+	Count *Count
 }
 
 // String continues the words "it gives up". It is empty if nothing is given up.
 func (l Loss) String() string {
 	parts := slices.Clone(l.Writes)
+	if l.Count != nil && len(parts) > 0 {
+		parts[0] += " (" + l.Count.Text + ")"
+	}
 	if len(l.Keys) > 0 {
 		parts = append(parts, "the current values of "+lab.Counted(len(l.Keys), "key"))
 	}
@@ -55,7 +61,7 @@ func (l Loss) String() string {
 // Covers tells whether consent to this plan is also consent to another one: that does the same to the same cluster,
 // and touches and gives up no more.
 func (p Plan) Covers(other Plan) bool {
-	if p.describeWork() != other.describeWork() {
+	if p.describeWork() != other.describeWork() || p.Loss.isOutgrownBy(other.Loss) {
 		return false
 	}
 	for _, writes := range other.Loss.Writes {
@@ -87,6 +93,9 @@ func (p Plan) Code() string {
 			fmt.Fprintf(sum, "%q", item)
 		}
 		fmt.Fprintln(sum)
+	}
+	if p.Loss.Count != nil {
+		_, _ = fmt.Fprint(sum, roundCount(p.Loss.Count.Writes))
 	}
 
 	const letters = "abcdefghjkmnpqrstuvwxyz23456789" // none looks like another

@@ -14,6 +14,8 @@ import (
 	"testing"
 	"time"
 
+	jsonpatch "gopkg.in/evanphx/json-patch.v4"
+
 	"github.com/etcdrill/etcdrill/drivers/local"
 	"github.com/etcdrill/etcdrill/lab"
 	"github.com/etcdrill/etcdrill/lab/engine"
@@ -61,9 +63,14 @@ func (c *huntCluster) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	case r.Method == http.MethodDelete:
 		delete(c.objects, at)
 	case r.Method == http.MethodPatch:
-		c.objects[at] = strings.Replace(c.objects[at], `"suspend":true`, `"suspend":false`, 1)
+		merged, err := jsonpatch.MergePatch([]byte(c.objects[at]), body)
+		if err != nil || r.Header.Get("Content-Type") != "application/merge-patch+json" {
+			w.WriteHeader(http.StatusBadRequest)
+			return
+		}
+		c.objects[at] = string(merged)
 		c.started++
-		if c.work != nil {
+		if c.work != nil && strings.Contains(c.objects[at], `"suspend":false`) {
 			c.work()
 			c.objects[at] = strings.Replace(c.objects[at], `"spec":`, `"status":{"succeeded":2,"conditions":[{"type":"Complete","status":"True"}]},"spec":`, 1)
 		}

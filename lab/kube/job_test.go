@@ -9,6 +9,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	jsonpatch "gopkg.in/evanphx/json-patch.v4"
 )
 
 // jobAPI keeps the objects that it is sent, by their paths.
@@ -22,7 +24,7 @@ type jobAPI struct {
 
 func (a *jobAPI) String() string { return "test" }
 
-func (a *jobAPI) Send(_ context.Context, method, path, _, body string) (int, string, error) {
+func (a *jobAPI) Send(_ context.Context, method, path, contentType, body string) (int, string, error) {
 	a.asked = append(a.asked, method+" "+path)
 	path, _, _ = strings.Cut(path, "?")
 	switch _, there := a.objects[path]; {
@@ -45,7 +47,11 @@ func (a *jobAPI) Send(_ context.Context, method, path, _, body string) (int, str
 	case !there:
 		return http.StatusNotFound, `{"message": "not found"}`, nil
 	case method == http.MethodPatch:
-		a.objects[path] = strings.Replace(a.objects[path], `"suspend":true`, `"suspend":false`, 1)
+		merged, err := jsonpatch.MergePatch([]byte(a.objects[path]), []byte(body))
+		if err != nil || contentType != "application/merge-patch+json" {
+			return http.StatusBadRequest, `{"message": "expected a merge patch"}`, nil
+		}
+		a.objects[path] = string(merged)
 	case method == http.MethodDelete:
 		delete(a.objects, path)
 	}

@@ -117,6 +117,9 @@ func describeSteps(name string, steps []Step) gate.Plan {
 		if s.GivesUp != "" {
 			plan.Loss.Writes = append(plan.Loss.Writes, s.GivesUp)
 		}
+		if s.NoUndo != "" {
+			plan.NoUndo = append(plan.NoUndo, s.NoUndo)
+		}
 	}
 	return plan
 }

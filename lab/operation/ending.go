@@ -61,6 +61,9 @@ func (n *Ending) Plan(ctx context.Context, e *lab.Env) (gate.Plan, error) {
 		return plan, nil
 	}
 
+	if refusal := refuseReturn(n.state, n.steps, n.number()); refusal != nil {
+		return gate.Plan{}, refusal
+	}
 	plan.Steps = append(plan.Steps, "undo")
 	r := &runner{e: e, Options: n.Options}
 	for _, s := range n.steps {
@@ -78,6 +81,8 @@ func (n *Ending) Plan(ctx context.Context, e *lab.Env) (gate.Plan, error) {
 	}
 	return plan, nil
 }
+
+func (n *Ending) number() Numbering { return n.state.numbering.complete(n.state.Name, len(n.steps)) }
 
 func (n *Ending) goesBack() bool { return n.Direction == Backward || n.state.Back }
 
@@ -122,7 +127,7 @@ func (n *Ending) Apply(ctx context.Context, permit gate.Permit) error {
 	j.written = n.Written
 
 	r := &runner{Options: n.Options, e: e, j: j, steps: n.steps}
-	r.Numbering = n.state.numbering.complete(n.state.Name, len(n.steps))
+	r.Numbering = n.number()
 	if permit.IsConfirmed() && len(permit.Plan().Loss.Writes) > 0 {
 		r.ConfirmLoss = func(string) error { return nil }
 	}
@@ -146,7 +151,7 @@ func (n *Ending) Apply(ctx context.Context, permit gate.Permit) error {
 		return r.undoSteps(ctx, nil)
 	}
 	if err := r.checkNextStep(ctx); err != nil {
-		return lab.Errorf("%s is not resumed, because %w. %s", n.state.ID, err, adviseWaysOut())
+		return lab.Errorf("%s is not resumed, because %w. %s", n.state.ID, err, r.adviseWaysOut())
 	}
 	return r.doSteps(ctx)
 }

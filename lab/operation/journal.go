@@ -1,6 +1,7 @@
 package operation
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -40,6 +41,8 @@ type Record struct {
 
 	Before  []MemberState `json:"before,omitempty"`  // with the plan: what a rollback must lead back to
 	Remains []string      `json:"remains,omitempty"` // after a rollback: what is still changed
+	// NoReturn is that of the Step which is done.
+	NoReturn string `json:"noReturn,omitempty"`
 	// Numbering comes with the plan, so that a resume goes on counting.
 	Numbering Numbering `json:"numbering,omitzero"`
 	// Elsewhere says that another machine has ended the operation, and that it is not known how.
@@ -66,6 +69,7 @@ type State struct {
 	Remains      []string `json:",omitempty"` // see Record
 	Elsewhere    bool     `json:",omitempty"`
 	SupersededBy string   `json:",omitempty"`
+	NoReturn     string   `json:",omitempty"` // why it can no longer be rolled back
 
 	before    []MemberState
 	numbering Numbering
@@ -80,6 +84,18 @@ func (s State) isDone(step Step) bool { return slices.Contains(s.Done, step.Name
 func (s State) isTouched(step Step) bool { return s.isDone(step) || step.Name == s.Begun }
 
 func (s State) String() string { return s.ID + ": " + s.Where() }
+
+// AdviseEnd names the commands that end the unfinished operation. It offers no rollback that would be refused.
+func (s State) AdviseEnd(resume, rollback lab.Advice) lab.Message {
+	if s.NoReturn != "" {
+		return lab.Messagef("`%s` continues it. It can't be rolled back: %s", resume, s.NoReturn)
+	}
+	return lab.Messagef("`%s` continues it, `%s` undoes it", resume, rollback)
+}
+
+func (s State) adviseEnd() lab.Message {
+	return s.AdviseEnd(lab.StepCommand("resume"), lab.StepCommand("rollback"))
+}
 
 // StepTime says how long a step took, with its precondition and verification.
 type StepTime struct {
@@ -176,8 +192,7 @@ func (e *UnfinishedError) Error() string { return e.Unwrap().Error() }
 
 // Unwrap makes it a refusal.
 func (e *UnfinishedError) Unwrap() error {
-	return lab.Failf("%s has an unfinished operation, %s. `%s` continues it, `%s` undoes it",
-		e.lab, e.State, lab.StepCommand("resume"), lab.StepCommand("rollback"))
+	return lab.Failf("%s has an unfinished operation, %s. %s", e.lab, e.State, e.adviseEnd())
 }
 
 // Abandon ends the operation on this machine without undoing it.
@@ -233,6 +248,7 @@ func (s *State) apply(r Record) {
 			s.DoneAt = map[string]time.Time{}
 		}
 		s.DoneAt[r.Step] = r.At
+		s.NoReturn = cmp.Or(r.NoReturn, s.NoReturn)
 	case markUndo:
 		s.Begun, s.Back = r.Step, true
 		s.Done = slices.DeleteFunc(s.Done, func(d string) bool { return d == r.Step })

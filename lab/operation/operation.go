@@ -109,6 +109,8 @@ type Step struct {
 	// GivesUp names the writes that clients lose by this step, for the plan. It is empty
 	// if they lose none. It is part of the confirmation code, so it has no figure that grows.
 	GivesUp string
+	// NoUndo says why no command will bring back all that the step gives up, once the operation has ended.
+	NoUndo string
 	// UndoGivesUp names the writes that clients would lose if the step was undone now. It
 	// returns an empty text only if it knows that there are none. It changes nothing.
 	UndoGivesUp func(ctx context.Context, e *lab.Env) (string, error)
@@ -273,6 +275,9 @@ func Plan(w io.Writer, name string, steps []Step) {
 		}
 		if s.GivesUp != "" {
 			fmt.Fprintf(w, "       gives up %s\n", s.GivesUp)
+		}
+		if s.NoUndo != "" {
+			_, _ = fmt.Fprintf(w, "       no command undoes this: %s\n", s.NoUndo)
 		}
 		if s.Forecast != nil && *s.Forecast != last {
 			fmt.Fprintf(w, "       then %s\n", s.Forecast)

@@ -182,7 +182,10 @@ func stepsOf(op Operation, e *lab.Env) ([]Step, error) {
 }
 
 // adviseWaysOut ends the errors that leave an operation unfinished.
-func adviseWaysOut() lab.Message {
+func (r *runner) adviseWaysOut() lab.Message {
+	if r.j.state.NoReturn != "" {
+		return lab.Messagef("Once the cause is fixed, %s", r.j.state.adviseEnd())
+	}
 	return lab.Messagef("Once the cause is fixed, `%s` continues the operation. `%s` undoes it",
 		lab.StepCommand("resume"), lab.StepCommand("rollback"))
 }
@@ -200,12 +203,11 @@ func (r *runner) doSteps(ctx context.Context) error {
 		if err := r.doStep(ctx, s); err != nil {
 			err = fmt.Errorf("step %s, %s: %w", r.Numbering.place(r.Numbering.of(i)), s.Title(), err)
 			if ctx.Err() != nil {
-				return lab.Errorf("the operation is unfinished (`%s` continues it, `%s` undoes it): %w",
-					lab.StepCommand("resume"), lab.StepCommand("rollback"), err)
+				return lab.Errorf("the operation is unfinished (%s): %w", r.j.state.adviseEnd(), err)
 			}
 			return r.undoSteps(context.WithoutCancel(ctx), err)
 		}
-		if err := r.j.write(Record{Mark: markDone, Step: s.Name}); err != nil {
+		if err := r.j.write(Record{Mark: markDone, Step: s.Name, NoReturn: s.NoReturn}); err != nil {
 			return err
 		}
 	}

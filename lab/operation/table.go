@@ -19,8 +19,8 @@ type Kind struct {
 	InContainers bool
 	// Backup says that the operation replaces data, so its command saves a backup first.
 	Backup bool
-	// OnlyStops says that it changes no data, so `recover` saves no backup first.
-	OnlyStops bool
+	// NoBackup says why no backup is saved before it, not even of an existing cluster. It is empty if one is.
+	NoBackup string
 	// Group is the parent of its command: member, backup or none.
 	Group string
 }

@@ -24,6 +24,25 @@ func (e *LossError) Error() string {
 // Unwrap makes it a refusal.
 func (e *LossError) Unwrap() error { return lab.Failf("%s", e.Error()) }
 
+// NoReturnError refuses the rollback of an operation that has done a step with NoReturn.
+type NoReturnError struct{ text lab.Message }
+
+func (e *NoReturnError) Error() string { return e.text.String() }
+
+// Unwrap makes it a refusal.
+func (e *NoReturnError) Unwrap() error { return lab.Failf("%s", e.text) }
+
+// refuseReturn returns nil if the operation can still be rolled back.
+func refuseReturn(state State, steps []Step, numbering Numbering) *NoReturnError {
+	for i, s := range slices.Backward(steps) {
+		if s.NoReturn != "" && state.isDone(s) {
+			return &NoReturnError{text: lab.Messagef("%s can't be rolled back past step %s, %s: %s. Fix the cause of the error, then `%s` continues",
+				numbering.Name, numbering.of(i), s.Title(), s.NoReturn, lab.StepCommand("resume"))}
+		}
+	}
+	return nil
+}
+
 // undoSteps undoes the steps that were done or begun, the last one first. cause is the
 // error that led to the rollback, or nil. It is returned together with the error of
 // the undo.
@@ -33,16 +52,14 @@ func (r *runner) undoSteps(ctx context.Context, cause error) error {
 	if cause != nil {
 		reason = cause.Error()
 	}
+	switch refusal := refuseReturn(state, r.steps, r.Numbering); {
+	case refusal != nil && cause != nil:
+		return lab.Errorf("%w\n%s", cause, refusal.text) // the verdict is that of the cause
+	case refusal != nil:
+		return refusal
+	}
 	var touched []int
 	for i, s := range slices.Backward(r.steps) {
-		if s.NoReturn != "" && state.isDone(s) {
-			text := lab.Messagef("%s can't be rolled back past step %s, %s: %s. Fix the cause of the error, then `%s` continues",
-				r.Numbering.Name, r.Numbering.of(i), s.Title(), s.NoReturn, lab.StepCommand("resume"))
-			if cause != nil {
-				return lab.Errorf("%w\n%s", cause, text) // the verdict is that of the cause
-			}
-			return lab.Failf("%s", text)
-		}
 		if state.isTouched(s) {
 			touched = append(touched, i)
 		}
@@ -128,11 +145,11 @@ func (r *runner) checkLoss(ctx context.Context, s Step, cause error) error {
 	switch {
 	case err != nil:
 		return errors.Join(cause, lab.Errorf("nothing was rolled back, because etcdrill can't tell whether clients would lose writes: %w. %s",
-			err, adviseWaysOut()))
+			err, r.adviseWaysOut()))
 	case writes == "":
 		return nil
 	case cause != nil:
-		return lab.Errorf("%w\nIt was not rolled back, because that would give up %s. %s", cause, writes, adviseWaysOut())
+		return lab.Errorf("%w\nIt was not rolled back, because that would give up %s. %s", cause, writes, r.adviseWaysOut())
 	case r.ConfirmLoss == nil:
 		return &LossError{Writes: writes}
 	}

@@ -46,6 +46,14 @@ func (d *Discard) Plan(ctx context.Context, e *lab.Env) (gate.Plan, error) {
 		d.kept = append(d.kept, d.FindMore(ctx, e)...)
 	}
 
+	for _, name := range listWithoutHost(ctx, e) {
+		e.Note("", "%s is out of reach, so any old data stays there until a later discard", name)
+	}
+	if len(d.kept) == 0 {
+		e.Note("", "found no old data to delete")
+		return gate.Plan{Name: "discard"}, nil
+	}
+
 	plan := gate.Plan{Name: "discard", Steps: []string{"delete the old data"}}
 	for _, k := range d.kept {
 		place := k.Path + " on " + k.Node
@@ -59,6 +67,16 @@ func (d *Discard) Plan(ctx context.Context, e *lab.Env) (gate.Plan, error) {
 	}
 	slices.Sort(plan.Items)
 	return plan, nil
+}
+
+// listWithoutHost names the members that FindKept passes over, such as one whose Pod is pending.
+func listWithoutHost(ctx context.Context, e *lab.Env) (names []string) {
+	for _, m := range e.Nodes {
+		if _, err := control.PathsExist(ctx, m, m.Etcd.DataDir); errors.Is(err, lab.ErrNoHost) {
+			names = append(names, m.Name)
+		}
+	}
+	return names
 }
 
 // addLostCluster marks all old data as a possible only copy unless the cluster serves: what it had may be gone since.

@@ -64,7 +64,7 @@ func TestMemberOnDeletedFilesIsSavedAndNeverStopped(t *testing.T) {
 	b.refused(b.run(&restore.Restore{File: night, Force: true}, operation.Options{}), refusal)
 	_, err := b.planQuorum()
 	b.refused(err, refusal)
-	if err := backup.SaveBefore("restore")(t.Context(), b.Env); err == nil {
+	if err := backup.SaveBefore(operation.Kind{Name: "restore"})(t.Context(), b.Env); err == nil {
 		t.Error("a backup without any data is saved")
 	}
 

@@ -27,6 +27,7 @@ type Kept struct {
 
 	token    string   // of the operation
 	clusters []string // ids of the clusters that the operation has worked on
+	by       *operation.State
 }
 
 // FindKept lists what operations that began at a time or later have kept. If a host can't be
@@ -40,13 +41,14 @@ func FindKept(ctx context.Context, e *lab.Env, since time.Time) ([]Kept, error) 
 	err = lab.Each(e.Nodes, func(i int, m *lab.Node) error {
 		var all []Kept
 		var earlier []state.OnlyCopy // of the operation before, if this one continues it
-		for _, s := range past {
+		for n, s := range past {
 			p, err := readPlan(s)
 			if err != nil {
 				return err
 			}
 			only := slices.DeleteFunc(p.only, func(o state.OnlyCopy) bool { return o.Member != m.Name })
 			for _, k := range p.kept(m) {
+				k.by = &past[n]
 				if k.Data {
 					k.Only = slices.Concat(earlier, only)
 				}

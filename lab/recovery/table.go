@@ -56,6 +56,7 @@ func Operations() operation.Table {
 	}, {
 		Name: "repair", Doc: "Rebuild members whose data is wrong", Needs: lab.NeedRejoin, InContainers: true,
 		New: func() operation.Operation { return &members.Repair{} }, Group: "member",
+		NoBackup: "the members' data differs. What is replaced stays on its host",
 	}, {
 		Name: "switch", Doc: "Move the cluster to other hosts",
 		New: func() operation.Operation { return &move.Switch{} }, Backup: true,
@@ -78,7 +79,8 @@ func Operations() operation.Table {
 		// Parts of recover.
 		Name: split.IsolatePart, New: func() operation.Operation { return &split.Isolate{} },
 	}, {
-		Name: string(plan.StopRemoved), New: func() operation.Operation { return &split.StopRemoved{} }, OnlyStops: true,
+		Name: string(plan.StopRemoved), New: func() operation.Operation { return &split.StopRemoved{} },
+		NoBackup: "it changes no data",
 	}, {
 		Name: renew.Name, New: func() operation.Operation { return &renew.Certificates{} },
 	}, {

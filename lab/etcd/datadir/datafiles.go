@@ -52,7 +52,7 @@ func (f DataFiles) IsBehind(log Log) bool {
 func (f DataFiles) IsAhead(log Log) bool { return log.End.Index > 0 && log.End.Index < f.Applied }
 
 // DatabasePath is where a member has its database.
-func DatabasePath(dataDir string) string { return path.Join(dataDir, "member", "snap", "db") }
+func DatabasePath(dataDir string) string { return path.Join(memberIn(dataDir), "snap", "db") }
 
 const listData = `if can_list "$2"; then for f in "$2"/*.wal; do ! exists "$f" || echo "wal/${f##*/}"; done; fi
 can_list "$1/snap" || exit 0

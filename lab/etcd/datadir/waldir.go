@@ -21,10 +21,10 @@ const parkedMark = "parked"
 //go:embed waldir.sh
 var walScript string
 
-func memberDir(m *lab.Node) string { return path.Join(m.Etcd.DataDir, "member") }
+func memberDir(m *lab.Node) string { return memberIn(m.Etcd.DataDir) }
 
 // UsualWAL is where the WAL is without the setting wal-dir.
-func UsualWAL(dataDir string) string { return path.Join(dataDir, "member", "wal") }
+func UsualWAL(dataDir string) string { return path.Join(memberIn(dataDir), "wal") }
 
 // FindWAL finds the directory that has the WAL of a member now.
 func FindWAL(ctx context.Context, m *lab.Node) (string, error) {

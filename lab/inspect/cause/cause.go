@@ -24,6 +24,12 @@ type Cause struct {
 	Path string `json:",omitempty"`
 	// Installed and Needed are the versions of the etcd and of its data, for TooOld. Each is empty if it is unknown.
 	Installed, Needed string `json:",omitempty"`
+
+	// Setting names the settings or limits to blame with their files, such as "ETCD_CIPHER_SUITES in /etc/etcd.env".
+	// If none could be singled out, Files names the files that have the member's settings. Only its host shows these.
+	Setting, Files string `json:",omitempty"`
+	// IsInUnit says that a change of them only counts once systemd has reloaded its units.
+	IsInUnit bool `json:",omitempty"`
 }
 
 // IsFound tells whether anything is known.
@@ -43,7 +49,7 @@ func (c Cause) IsData() bool { return c.Kind != "" && c.row().fix == nil }
 // IsDamage tells whether etcd can't even read the data, so that it is no base for a new cluster.
 func (c Cause) IsDamage() bool { return c.row().damage }
 
-// Subject is what etcd's line blames: the address that is in use, the unknown flag without its dashes, or the variable that a flag
+// Subject is what etcd's line blames: the address that it can't listen on, the unknown flag without its dashes, or the variable that a flag
 // shadows. It is empty for any other cause.
 func (c Cause) Subject() string {
 	if named := regexp.MustCompile(c.row().subject).FindStringSubmatch(c.Line); len(named) > 1 {
@@ -63,6 +69,17 @@ func (c Cause) Denies(dir string) bool {
 	return c.DeniesListing(dir) || strings.Contains(c.Line, dir+": permission denied")
 }
 
+// FindDeniedData returns the path in or below some directories that etcd was not allowed to use, or nothing.
+func (c Cause) FindDeniedData(dirs ...string) string {
+	for _, dir := range dirs {
+		named := regexp.MustCompile(`[ "(](` + regexp.QuoteMeta(dir) + `(?:/[^ :")]*)?)(?:[ :")]|$)`).FindStringSubmatch(c.Line)
+		if strings.HasPrefix(dir, "/") && named != nil {
+			return named[1]
+		}
+	}
+	return ""
+}
+
 // String is the cause as a part of a sentence, with etcd's own words.
 func (c Cause) String() string {
 	switch {
@@ -78,27 +95,63 @@ func (c Cause) describe() string {
 	if c.Installed != "" && c.Needed != "" {
 		return fmt.Sprintf("%s: it is version %s, and the data needs %s", c.row().says, c.Installed, c.Needed)
 	}
+	if c.Setting != "" {
+		return c.row().says + ": " + c.Setting
+	}
 	return strings.ReplaceAll(c.row().says, "{path}", c.Path)
 }
 
 // Fix lists what to do on the host before the member starts. It is
 // empty if the cause is unknown, or in the data. user is the one that etcd runs as, if that is known.
 func (c Cause) Fix(dataDir, user string) []lab.Advice {
+	return slices.Concat(c.fill(c.row().dirFix, dataDir, user), c.FixWithoutDir(dataDir, user))
+}
+
+// FixWithoutDir is Fix for a member whose data directory doesn't exist.
+func (c Cause) FixWithoutDir(dataDir, user string) []lab.Advice {
+	fix := c.row().fix
+	if c.FindShadowed() != "" {
+		fix = lab.Comments("keep either the variable or the flag, not both: {setting}")
+	}
+	if c.IsInUnit && fix != nil {
+		fix = append(fix, lab.Script("systemctl daemon-reload"))
+	}
+	return c.fill(fix, dataDir, user)
+}
+
+func (c Cause) fill(fix []lab.Advice, dataDir, user string) []lab.Advice {
 	user = cmp.Or(user, "USER")
 	owner := lab.Quote([]string{user})
 	if strings.Trim(user, "0123456789") != "" { // chown finds the login group only of a name.
 		owner += ":"
 	}
 	names := strings.NewReplacer("{data}", lab.Quote([]string{dataDir}), "{user}", lab.Quote([]string{user}),
-		"{owner}", owner, "{path}", lab.Quote([]string{c.Path}))
-	return lab.FillAdvice(c.row().fix, names)
+		"{owner}", owner, "{path}", lab.Quote([]string{c.Path}), "{setting}", c.nameSetting())
+	return lab.FillAdvice(fix, names)
+}
+
+func (c Cause) nameSetting() string {
+	what := "the setting that etcd names"
+	if c.IsLimit() {
+		what = "that limit"
+	}
+	if c.Files != "" {
+		what += " in " + c.Files
+	}
+	return cmp.Or(c.Setting, what)
 }
 
 // FromLog finds the cause in the log of an etcd that has ended, or that runs and doesn't answer. Only its last
 // run counts.
 func FromLog(log string, running bool) Cause {
+	if !running {
+		log = cutNextRun(log)
+	}
 	messages, fatal := etcd.FindLastRun(log)
-	kind := match(fatal, func(r row) []string { return r.fatal })
+	if limit := findEnforcedLimit(messages); limit != "" && !running {
+		return Cause{Kind: limit}
+	}
+	kind := matchFatal(log, messages, fatal)
 	if kind == MemberList { // etcd says only before that why it could not ask the others
 		isRefusal := func(line string) bool {
 			return match(line, func(r row) []string { return r.waiting }) == PeerCertificate
@@ -130,6 +183,19 @@ func FromLog(log string, running bool) Cause {
 	return Cause{Line: fatal}
 }
 
+// matchFatal finds the kind of a fatal line, which may depend on the rest of the run.
+func matchFatal(log string, messages []string, fatal string) Kind {
+	kind := match(fatal, func(r row) []string { return r.fatal })
+	isExhausted := kind == OpenFiles || kind == AddressSpace || kind == Threads
+	switch {
+	case isExhausted && !isStarting(messages): // Its load has used up the resource, and a start frees it.
+		return ""
+	case kind == "" && hasPanickedOnCiphers(log, fatal):
+		return BadSetting
+	}
+	return kind
+}
+
 // FindLoggedVersion returns the version of the etcd that has last started in a log, or nothing.
 func FindLoggedVersion(log string) string {
 	return findVersion(log, `"etcd-version":"|"current-server-version":"|etcd Version: `)
@@ -146,7 +212,7 @@ func findVersion(log, labels string) string {
 
 func match(line string, parts func(row) []string) Kind {
 	for _, r := range table() {
-		if slices.ContainsFunc(parts(r), func(part string) bool { return strings.Contains(line, part) }) {
+		if containsAny(line, parts(r)...) {
 			return r.kind
 		}
 	}
@@ -179,10 +245,17 @@ func fromFiles(files datadir.DataFiles, log datadir.Log) Kind {
 		return WALDamaged
 	case files.WAL && files.IsBehind(log):
 		return DatabaseBehind
-	case files.IsAhead(log) && len(files.Members()) == 1: // no leader could send it the missing entries
+	case len(files.Members()) == 1 && wouldIgnoreWrites(files, log):
 		return WALBehind
 	}
 	return ""
+}
+
+// wouldIgnoreWrites is for an only member, to which no leader can send the entries that its WAL lacks. It skips new entries up to
+// the index that its database has applied. The first of them is the empty entry of its election, which no client misses.
+func wouldIgnoreWrites(files datadir.DataFiles, log datadir.Log) bool {
+	const electionEntries = 1
+	return files.IsAhead(log) && files.Applied > log.End.Index+electionEntries
 }
 
 // Ask reads what the etcd of a node has said, if it has ended by itself or still runs.

@@ -5,6 +5,8 @@ import (
 	"strings"
 	"testing"
 	"unicode"
+
+	"github.com/etcdrill/etcdrill/lab/etcd/datadir"
 )
 
 // TestCausesOnReleases in cmd/etcdrill produces each cause with a real etcd. This is about the forms of logs.
@@ -70,6 +72,15 @@ func TestOldBinaryNamesBothVersions(t *testing.T) {
 	} {
 		if got := FromLog(log, false).String(); !strings.Contains(got, "it is version 3.4.23, and the data needs 3.5 ") {
 			t.Error(got)
+		}
+	}
+}
+
+func TestTheElectionMakesUpForOneMissingEntry(t *testing.T) {
+	log := datadir.Log{End: datadir.Position{Term: 2, Index: 9}}
+	for applied, want := range map[uint64]bool{9: false, 10: false, 11: true} {
+		if got := wouldIgnoreWrites(datadir.DataFiles{Applied: applied}, log); got != want {
+			t.Errorf("with entry %d applied: got %t, want %t", applied, got, want)
 		}
 	}
 }

@@ -19,6 +19,12 @@ const (
 	PeerCertificate  Kind = "peer-certificate"
 	UnknownFlag      Kind = "unknown-flag"
 	BadSetting       Kind = "bad-setting"
+	OpenFiles        Kind = "open-files"
+	FileSize         Kind = "file-size"
+	Memory           Kind = "memory"
+	AddressSpace     Kind = "address-space"
+	Threads          Kind = "threads"
+	StartTimeout     Kind = "start-timeout"
 	TooOld           Kind = "too-old"
 	V2Content        Kind = "v2-content"
 	MemberList       Kind = "member-list"
@@ -43,9 +49,14 @@ type row struct {
 	says           string
 	subject        string // an expression whose group is Cause.Subject
 	// fix is what to do on the host, with or without a quorum. After that the member starts with its data.
-	// A line that begins with # is for people. {data} is the data directory, {user} the user of etcd, {path} Cause.Path.
+	// A line that begins with # is for people. {data} is the data directory, {user} the user of etcd, {path} Cause.Path,
+	// and {setting} the setting or limit to blame.
 	// Without a fix, the member needs the data of another one.
 	fix []lab.Advice
+	// dirFix comes before fix, if the data directory exists.
+	dirFix []lab.Advice
+	// limits are the directives of a systemd unit that can have this effect.
+	limits []string
 	// damage says that etcd can't read the data, whatever the other members do.
 	damage bool
 }
@@ -63,10 +74,35 @@ func table() []row {
 		fix: []lab.Advice{lab.Script("df -h {data}"),
 			lab.Comment("free some space or enlarge the disk. Never delete files under {data}/member")},
 	}, {
+		kind: FileSize, fatal: []string{"file too large"}, limits: []string{"LimitFSIZE"},
+		says: "its limit on the size of files is too low",
+		fix:  lab.Comments("remove {setting}. A WAL file has 64 MB, and the database may grow to its quota"),
+	}, {
+		kind: OpenFiles, fatal: []string{"of etcd process is too low", "too many open files"}, limits: []string{"LimitNOFILE"},
+		says: "its limit on open files is too low",
+		fix:  lab.Comments("raise {setting}, for example to 65536"),
+	}, {
+		kind: AddressSpace, fatal: []string{"cannot allocate memory", "out of memory", "failed to reserve page summary memory"},
+		limits: []string{"LimitAS", "LimitDATA"},
+		says:   "it may not allocate enough memory",
+		fix:    lab.Comments("remove {setting}. etcd maps up to 10 GiB for its database, however small that is"),
+	}, {
+		kind: Threads, fatal: []string{"fatal error: newosproc", "pthread_create failed"}, limits: []string{"TasksMax", "LimitNPROC"},
+		says: "it may not create enough threads",
+		fix:  lab.Comments("raise or remove {setting}"),
+	}, {
+		kind: Memory, limits: []string{"MemoryMax", "MemoryLimit"}, // only systemd's lines show it
+		says: "it is killed at its memory limit before it is ready",
+		fix:  lab.Comments("raise or remove {setting}"),
+	}, {
+		kind: StartTimeout, limits: []string{"TimeoutStartSec", "TimeoutSec"}, // only systemd's lines show it
+		says: "its unit times out before it is ready",
+		fix:  lab.Comments("raise {setting}, or set it to infinity"),
+	}, {
 		kind: Permission, fatal: []string{"permission denied", "error listing data dir", "read-only file system"},
-		says: "it doesn't have permission to use one of its files",
-		fix: []lab.Advice{lab.Script("chown -R {owner} {data}"),
-			lab.Comment("if etcd names a key or a certificate, make it readable by {user}. A read-only disk must be remounted")},
+		says:   "it doesn't have permission to use one of its files",
+		dirFix: []lab.Advice{lab.Script("chown -R {owner} {data}")},
+		fix:    lab.Comments("if etcd names a key or a certificate, make it readable by {user}. A read-only disk must be remounted"),
 	}, {
 		kind: ClosedParent, // only its host shows it
 		says: "its user may not enter {path}, a directory above its data",
@@ -80,7 +116,7 @@ func table() []row {
 		says: "another process is listening on its port",
 		fix:  []lab.Advice{lab.Script("ss -ltnp"), lab.Comment("stop the process that holds the port")},
 	}, {
-		kind: AddressGone, fatal: []string{"cannot assign requested address"},
+		kind: AddressGone, fatal: []string{"cannot assign requested address"}, subject: `listen tcp (\S+): bind`,
 		says: "it is configured to listen on an address that its host doesn't have",
 		fix:  []lab.Advice{lab.Script("ip address"), lab.Comment("give the host that address, or correct the listen URLs")},
 	}, {
@@ -98,9 +134,9 @@ func table() []row {
 		fix: lab.Comments("remove the flag. If it begins with experimental-, this version may have it without that " +
 			"prefix, or as a feature gate"),
 	}, {
-		kind: BadSetting, fatal: []string{"conflicting environment variable", "invalid value ", "invalid boolean value ", "failed to verify flags", "error verifying flags"},
+		kind: BadSetting, fatal: listRefusals(),
 		says: "one of its settings is invalid", subject: `conflicting environment variable.*\b(ETCD_\w+)`,
-		fix: lab.Comments("correct the setting that etcd names. It can be a flag or an environment variable, but not both"),
+		fix: lab.Comments("correct {setting}"),
 	}, {
 		kind: TooOld, fatal: []string{"cluster cannot be downgraded", "invalid downgrade; server version is", "Failed to validate schema", "cannot downgrade storage"},
 		says: "its etcd is older than its data",

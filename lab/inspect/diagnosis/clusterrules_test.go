@@ -87,7 +87,12 @@ func TestDisagreementAndAlarmsGetTheirOwnRemedies(t *testing.T) {
 	s := divided().failed(cause.PortInUse, 3)
 	s.m3.Manager = &found.Manager{Rejoin: []lab.Advice{lab.Script("rejoin m3")}}
 	s.m2.Cause.Kind = cause.PortInUse
-	check("a split brain", s, "[KeepSide]", "rejoin m3", "now m3 []: etcd can't start", "!now m2")
+	check("a split brain", s, "[KeepSide]", "etcdrill recover", "!rejoin m3", "now m3 []: etcd can't start", "!now m2")
+	s.m3.Supervision.Restriction = found.RequestsOnly("no")
+	check("nobody can join a side without a quorum", s, "restore that data on all members", "!rejoin m3")
+	split.Sides[0].Members = s.m1.Members
+	check("by hand, the other side stops first", s, "stop etcd on m3. Then make sure that it runs on m1, m2", "rejoin m3")
+	s.m3.Supervision.Restriction, split.Sides[0].Members = lab.Restriction{}, nil
 	s.m3.CauseIsGone = true
 	s.wiped(2).m2.Split = nil
 	s.m2.Cause.Kind = ""

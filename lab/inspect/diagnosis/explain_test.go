@@ -18,7 +18,7 @@ import (
 var today = time.Date(2026, 12, 1, 0, 0, 0, 0, time.UTC)
 
 func explain(hosts []found.Host, upgrades []Upgrade, now time.Time) []Finding {
-	return (&Survey{Access: ByHosts, At: now, Hosts: hosts, Upgrades: upgrades}).Diagnose().Findings
+	return acceptProposals((&Survey{Access: ByHosts, At: now, Hosts: hosts, Upgrades: upgrades}).Diagnose().Findings)
 }
 
 // newHosts are three healthy control planes that kubeadm has set up.

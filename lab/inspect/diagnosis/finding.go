@@ -30,7 +30,8 @@ type Finding struct {
 	// Detail is What with the raw text of etcd or gRPC, if What leaves some of that out.
 	Detail string `json:"detail,omitempty"`
 
-	Remedy Remedy `json:"-"`
+	Remedy   Remedy   `json:"-"`
+	Proposal Proposal `json:"-"`
 
 	rank    int      // causes come before what follows from them
 	servers []server // of its cluster
@@ -68,12 +69,15 @@ type Diagnosis struct {
 	// Findings has the most urgent first, and causes before what follows from them.
 	Findings []Finding `json:"findings"`
 	Evidence
+
+	clusters []*cluster // with those that stand for a split brain
 }
 
-// Diagnose touches no host.
+// Diagnose touches no host. Its result must pass plan.Advise before people see its fixes.
 func (s *Survey) Diagnose() Diagnosis {
 	d := Diagnosis{Verdict: lab.Pass, Findings: append([]Finding{}, explainSplits(s)...)} // an empty list in JSON
 	clusters := s.listClusters()
+	d.clusters = slices.Concat(s.listSplits(), clusters)
 	if len(clusters) == 0 && len(d.Findings) == 0 {
 		d.Findings = append(d.Findings, explainNoEtcd(s.Hosts)...)
 	}
@@ -88,8 +92,9 @@ func (s *Survey) Diagnose() Diagnosis {
 		d.Findings = s.adaptToNodes(d.Findings)
 	}
 
-	for i := range d.Findings {
-		d.Findings[i].Fix = s.fitToHost(d.Findings[i])
+	for i, f := range d.Findings {
+		d.Findings[i].Fix = s.fitToHost(f.Host, f.Fix)
+		d.Findings[i].Proposal.Commands = s.fitToHost(f.Host, f.Proposal.Commands)
 		d.Findings[i].finish()
 	}
 	sortFindings(d.Findings)
@@ -113,10 +118,15 @@ func (s *Survey) adaptToNodes(findings []Finding) []Finding {
 	for i := range findings {
 		f := &findings[i]
 		switch commands := f.Remedy.Commands(); {
+		case f.Remedy.Kind == Start, f.Remedy.Kind == Restart: // No plan guards these commands.
+			f.Fix = f.Remedy.Before
+			f.Proposal = Proposal{Kind: Start, Commands: commands}
 		case commands != nil:
 			f.Fix = slices.Concat(f.Remedy.Before, commands)
+			f.Proposal = Proposal{}
 		case f.Remedy.Kind == KeepSide:
 			f.Fix = []lab.Advice{Recover()}
+			f.Proposal = Proposal{}
 		}
 	}
 	return slices.DeleteFunc(findings, func(f Finding) bool { return f.Urgency == Advice && !f.IsBackground() })
@@ -166,7 +176,7 @@ func (f *Finding) finish() {
 		f.Detail = f.What
 		f.What = plain
 	}
-	if f.Urgency == Now && len(f.Fix) == 0 {
+	if f.Urgency == Now && len(f.Fix)+len(f.Proposal.Commands) == 0 {
 		f.Fix = lab.Comments("leave its files as they are. Deal with the other findings first, and then read the log of etcd there")
 	}
 }

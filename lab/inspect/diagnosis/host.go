@@ -72,7 +72,7 @@ func explainCertificates(h *found.Host, now time.Time) []Finding {
 	more := map[int][]string{} // files, by finding
 	for _, c := range h.Certificates {
 		f := Finding{Host: h.Name, rank: certificates}
-		switch left := c.Until.Sub(now); {
+		switch left := c.Until.Sub(now) - max(0, h.Ahead); {
 		case c.Problem != "":
 			f.Urgency, f.What = Unknown, fmt.Sprintf("the %s can't be read: %s", c.For, c.Problem)
 			f.Fix = []lab.Advice{lab.OnHost("ls", "-lL", c.File)}
@@ -91,10 +91,10 @@ func explainCertificates(h *found.Host, now time.Time) []Finding {
 		case c.Renew == "":
 			f.Fix = lab.Comments("create a new CA, make all components trust both, and then issue new certificates")
 		case c.Manager != nil:
-			f.Fix = slices.Clone(c.Manager.Renew)
+			f = adviseRenewal(f, c.Manager)
 			// One command renews them all.
 			isSame := func(o Finding) bool {
-				return o.Urgency == f.Urgency && slices.EqualFunc(o.Fix, f.Fix, lab.Advice.Equal)
+				return o.Urgency == f.Urgency && slices.EqualFunc(o.Proposal.Commands, f.Proposal.Commands, lab.Advice.Equal)
 			}
 			if same := slices.IndexFunc(out, isSame); same >= 0 && c.Manager.Name == found.Kubeadm {
 				more[same] = append(more[same], path.Base(c.File))
@@ -109,6 +109,15 @@ func explainCertificates(h *found.Host, now time.Time) []Finding {
 		out[i].What += ". The same goes for " + lab.JoinAll(files)
 	}
 	return out
+}
+
+// adviseRenewal only proposes the steps of a product, because these also start etcd.
+func adviseRenewal(f Finding, m *found.Manager) Finding {
+	if m.Adopt == found.AdoptNothing || m.Name == found.Kubeadm {
+		return f.proposing(Start, m.Renew)
+	}
+	f.Fix = slices.Clone(m.Renew)
+	return f
 }
 
 // explainManifests finds Pods that have two manifests. The kubelet runs one of them.
@@ -211,8 +220,8 @@ func explainPrograms(h *found.Host, hasEtcd bool) []Finding {
 		if len(pods) > 0 {
 			what += ", and these are not running: " + strings.Join(pods, ", ")
 		}
-		out = append(out, newFinding(Now, h.Name, what,
-			[]lab.Advice{lab.OnHost("journalctl", "-u", unit, "-n", "50"), lab.OnHost("systemctl", "restart", unit)}, stoppedUnits))
+		f := newFinding(Now, h.Name, what, []lab.Advice{lab.OnHost("journalctl", "-u", unit, "-n", "50")}, stoppedUnits)
+		out = append(out, f.proposing(Start, []lab.Advice{lab.OnHost("systemctl", "restart", unit)}))
 	}
 	if len(h.StoppedUnits) > 0 || !hasEtcd {
 		return out

@@ -95,8 +95,12 @@ func (c *cluster) explainBrokenLinks() (out []Finding) {
 
 // isExplainedByExpiry tells that explainCertificates names the cause.
 func (c *cluster) isExplainedByExpiry(l brokenLink) bool {
-	hasExpired := func(x found.Certificate) bool { return x.Problem == "" && x.Until.Before(c.survey.At) }
-	return l.Refused.Flaw == survey.Expired && slices.ContainsFunc(slices.Concat(l.from.host.Certificates, l.to.host.Certificates), hasExpired)
+	certificates := slices.Concat(l.from.host.Certificates, l.to.host.Certificates)
+	return l.Refused.Flaw == survey.Expired && slices.ContainsFunc(certificates, c.hasExpired)
+}
+
+func (c *cluster) hasExpired(x found.Certificate) bool {
+	return x.Problem == "" && x.Until.Before(c.survey.At)
 }
 
 func (c *cluster) explainLinkGroup(group []brokenLink) Finding {

@@ -135,7 +135,10 @@ func TestARunningMemberIsDownOnlyIfThatWasSeen(t *testing.T) {
 
 	s = newRuleSite()
 	s.m3.Volatile = survey.Volatile{Why: "it is deleted", Fix: "restart", Database: "/proc/7/fd/3"}
-	check("its data is volatile", s, "now m3 []: don't stop", "save a snapshot now", "but not the file that you have saved")
+	check("its data is volatile", s, "now m3 [Save]: don't stop", "snapshot save --survivor --member m3 --label rescued-1201-000000",
+		"etcdrill recover --snapshot rescued-1201-000000")
+	s.m3.Supervision.Restriction.NoRestore = true
+	check("and etcdrill can't restore it", s, "save a snapshot now", "but not the file that you have saved", "!--snapshot")
 	s.m3.Supervision.Disposable = true
 	check("on purpose", s, "soon m3", "not safe to restart m3")
 	check("without a leader its database is copied", s.leaderless(3), "cat /proc/7/fd/3")

@@ -65,3 +65,14 @@ func TestOnlyProofsMakeAClusterHealthy(t *testing.T) {
 		}
 	}
 }
+
+func TestAMemberThatWouldNotSurviveARestartIsNotHealthy(t *testing.T) {
+	proved := Evidence{Proved: []string{"requests commit"}}
+	if !proved.IsComplete() {
+		t.Fatalf("%+v is not complete", proved)
+	}
+	proved.Fragile = []string{"m2"}
+	if proved.IsComplete() {
+		t.Errorf("%+v is called healthy", proved)
+	}
+}

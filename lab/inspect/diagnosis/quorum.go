@@ -124,7 +124,8 @@ func (c *cluster) explainQuorum() Finding {
 	}
 	t := c.tally()
 	what := fmt.Sprintf("%s has no quorum, so it refuses all writes: %s", c.label, strings.Join(why, ", "))
-	f := newFinding(Now, "", what, c.adviseQuorum(t), quorum)
+	fix, proposal := c.adviseQuorum(t)
+	f := newFinding(Now, "", what, fix, quorum).proposing(proposal.Kind, proposal.Commands)
 	if s := c.servers[0]; s.adviseRecoverAll() == nil && s.Manager.Never != "" {
 		f.Fix = append(f.Fix, lab.Comment("never "+s.Manager.Never))
 	}
@@ -145,7 +146,7 @@ func (c *cluster) explainQuorum() Finding {
 	return f.with(Restore)
 }
 
-func (c *cluster) adviseQuorum(t tally) []lab.Advice {
+func (c *cluster) adviseQuorum(t tally) (fix []lab.Advice, proposal Proposal) {
 	n := len(c.voters)
 	need := lab.Quorum(n)
 	usable := n - t.empty - t.damaged
@@ -153,17 +154,18 @@ func (c *cluster) adviseQuorum(t tally) []lab.Advice {
 	case t.damaged > 0 && usable < need:
 		return c.adviseSalvage(usable)
 	case t.empty == n && t.othersWithData+t.othersDamaged > 0:
-		return lab.Comments("no voting member has data. Find their disks first, and keep the files of the learner or the removed member")
+		const search = "no voting member has data. Find their disks first, and keep the files of the learner or the removed member"
+		return lab.Comments(search), proposal
 	case t.empty == n:
-		return lab.Comments("no member has data where its settings say. Are their disks mounted?")
+		return lab.Comments("no member has data where its settings say. Are their disks mounted?"), proposal
 	case usable < need:
 		return lab.Comments(fmt.Sprintf("%d of the %d members have no data. Find their disks first. If these are lost, the others "+
 			"still have data: "+
-			"`etcdrill help incidents`", t.empty, n))
+			"`etcdrill help incidents`", t.empty, n)), proposal
 	case n == 1 && t.running == 1:
-		return lab.Comments("its only member is running, and should elect itself. Read its log, and leave its files as they are")
+		return lab.Comments("its only member is running, and should elect itself. Read its log, and leave its files as they are"), proposal
 	case n == 1:
-		return lab.Comments("get its only member running")
+		return nil, Proposal{Kind: Start, Commands: lab.Comments("get its only member running")}
 	}
 
 	step := fmt.Sprintf("%d of the %d members must be running and able to reach each other", need, n)
@@ -175,11 +177,11 @@ func (c *cluster) adviseQuorum(t tally) []lab.Advice {
 	})
 	switch {
 	case len(unseen) > 0:
-		return append(lab.Comments(step, "etcdrill can't see whether there is still data on "+lab.JoinAll(unseen)), c.adviseSurvivor()...)
+		fix = append(lab.Comments("etcdrill can't see whether there is still data on "+lab.JoinAll(unseen)), c.adviseSurvivor()...)
 	case usable == n:
 		step += ". Until then, all data stays on their disks"
 	}
-	return lab.Comments(step)
+	return fix, Proposal{Kind: Start, Commands: lab.Comments(step)}
 }
 
 // adviseSurvivor is for a member whose files are out of reach, so that explainCopies says nothing about it.
@@ -194,7 +196,7 @@ func (c *cluster) adviseSurvivor() (fix []lab.Advice) {
 	return fix
 }
 
-func (c *cluster) adviseSalvage(usable int) []lab.Advice {
+func (c *cluster) adviseSalvage(usable int) ([]lab.Advice, Proposal) {
 	s := c.servers[len(c.servers)-1]
 	why := fmt.Sprintf("only %d of the %d members can start with their data", usable, len(c.voters))
 	if usable == 0 {
@@ -202,7 +204,7 @@ func (c *cluster) adviseSalvage(usable int) []lab.Advice {
 	}
 	fix := lab.Comments(why + ", so the cluster must be rebuilt from what is left. Don't delete any files")
 	if command := s.adviseRecoverAll(); command != nil {
-		return append(fix, command...)
+		return append(fix, command...), Proposal{}
 	}
 	fix = append(fix, lab.Comment("make a snapshot from the data directories of all stopped members, or take a backup:"),
 		lab.OnHost("etcdrill", "salvage", s.DataDir, "--save", "FILE"))
@@ -211,7 +213,7 @@ func (c *cluster) adviseSalvage(usable int) []lab.Advice {
 	for _, s := range c.servers {
 		all = append(all, found.HostedServer{Host: s.host.Name, Server: s.Server})
 	}
-	return append(fix, found.AdviseRestore(all)...)
+	return fix, Proposal{Kind: Restore, Commands: found.AdviseRestore(all)}
 }
 
 // explainCut is about members that can't reach the leader, which others can.

@@ -22,6 +22,8 @@ type Remedy struct {
 	Copy    found.Copy    // for RestoreCopy
 	Links   []survey.Link // that fail; recover may have a repair for their cause
 
+	// Waits says that it is not safe yet to start or stop the member. plan.Advise sets it.
+	Waits bool
 	// StillRuns says that the member of a Join must be stopped first.
 	StillRuns bool
 	// ServerCertificate is one that lacks the name at which clients look for the member.
@@ -37,6 +39,8 @@ type RemedyKind int
 const (
 	ByHand RemedyKind = iota
 	ReadLog
+	Save // data that a stop would destroy
+	Stop // before a fix that would let the member do harm
 	Restart
 	Start
 	FreeSpace
@@ -53,7 +57,12 @@ const (
 
 // Commands do it in a lab. There are none if people must act or choose.
 func (r Remedy) Commands() []lab.Advice {
+	if r.Waits && slices.Contains([]RemedyKind{Start, Restart, Stop}, r.Kind) {
+		return []lab.Advice{Recover()}
+	}
 	switch r.Kind {
+	case Stop:
+		return []lab.Advice{lab.Etcdrill("do", "stop", r.Member)}
 	case ReadLog:
 		return []lab.Advice{lab.Etcdrill("logs", r.Member)}
 	case Restart:

@@ -3,6 +3,7 @@ package diagnosis
 import (
 	"cmp"
 	"fmt"
+	"slices"
 	"strings"
 	"testing"
 
@@ -128,9 +129,10 @@ func (s *ruleSite) diagnose() string {
 	}
 	kinds := map[RemedyKind]string{ReadLog: "ReadLog", Restart: "Restart", Start: "Start", FreeSpace: "FreeSpace", Readdress: "Readdress",
 		Rebuild: "Rebuild", Join: "Join", Repair: "Repair", RecoverQuorum: "RecoverQuorum", KeepSide: "KeepSide", Salvage: "Salvage",
-		Restore: "Restore", RestoreCopy: "RestoreCopy"}
+		Save: "Save", Restore: "Restore", RestoreCopy: "RestoreCopy"}
 
 	d := s.Diagnose()
+	d.Findings = acceptProposals(d.Findings)
 	lines := []string{"verdict " + string(d.Verdict)}
 	if d.IsComplete() && len(d.Findings) == 0 {
 		lines[0] += ", all is well"
@@ -142,6 +144,14 @@ func (s *ruleSite) diagnose() string {
 		lines = append(lines, "    "+ruletest.Show(Finding{Fix: f.Fix, Detail: f.Detail, Remedy: f.Remedy}))
 	}
 	return strings.Join(append(lines, d.Describe()), "\n")
+}
+
+// acceptProposals adds the proposed commands to the fixes. The tests of package plan are about when that is right.
+func acceptProposals(findings []Finding) []Finding {
+	for i, f := range findings {
+		findings[i].Fix = slices.Concat(f.Fix, f.Proposal.Commands)
+	}
+	return findings
 }
 
 func openSiteRules(t *testing.T) func(rule string, s *ruleSite, phrases ...string) {

@@ -36,7 +36,7 @@ func (c *cluster) explainServer(s server) []Finding {
 	}
 
 	f.Remedy.Cause = s.Cause.Kind
-	f.Remedy.Failed = s.PID == 0 && s.HasFailed() && (s.Cause.Kind == "" || s.Cause.IsDamage())
+	f.Remedy.Failed = s.PID == 0 && s.HasFailed() && (s.Cause.Kind == "" && !s.CauseIsGone || s.Cause.IsDamage())
 	f.Remedy.Alone = s.Only != ""
 	f.Remedy.Before = s.fixCause()
 	startsByItself := f.Remedy.Kind == Start && (s.Restarting || s.Supervision.Retries)
@@ -44,7 +44,8 @@ func (c *cluster) explainServer(s server) []Finding {
 	case !s.isCauseGone():
 	case startsByItself: // its log is recent, and its next start is the better test
 		f.Remedy.Before = s.Cause.Fix(s.DataDir, s.User)
-		f.Fix = slices.Concat(f.Remedy.Before, s.adviseStart())
+		f.Fix = f.Remedy.Before
+		f = f.proposing(Start, s.adviseStart())
 	default:
 		f.What += ". That seems to be fixed by now"
 	}
@@ -70,17 +71,16 @@ func (s server) isCauseGone() bool {
 
 // fixCause lists what a person must still do on the host before the server can start.
 func (s server) fixCause() []lab.Advice {
-	fix := s.Cause.Fix(s.DataDir, s.User)
-	isDeniedWithoutData := s.Cause.Kind == cause.Permission && s.DataState() == survey.NoData
+	hasNoData := s.DataState() == survey.NoData
 	switch {
 	case s.isCauseGone():
 		return nil
-	case isDeniedWithoutData && s.Cause.Denies(s.DataDir): // the repair that gives it data creates that directory
+	case hasNoData && s.Cause.Kind == cause.Permission && s.Cause.Denies(s.DataDir): // the repair that gives it data creates that directory
 		return nil
-	case isDeniedWithoutData && !s.HasDir: // a command on the missing directory would fail
-		return slices.DeleteFunc(fix, func(a lab.Advice) bool { return a.Place == lab.PlaceHost })
+	case hasNoData && !s.HasDir:
+		return s.Cause.FixWithoutDir(s.DataDir, s.User)
 	}
-	return fix
+	return s.Cause.Fix(s.DataDir, s.User)
 }
 
 func (s server) newFinding(urgency Urgency, what string, fix ...lab.Advice) Finding {
@@ -98,6 +98,7 @@ func (c *cluster) explainStopped(s server, name string) Finding {
 		log = ". Its last start failed, because " + s.Cause.String()
 	}
 	hostFix := s.fixCause()
+	start := s.Fill(s.Manager.Start)
 	listed, isListed := s.FindListed(c.members)
 	hasList := c.serves && len(c.members) > 0
 
@@ -138,14 +139,14 @@ func (c *cluster) explainStopped(s server, name string) Finding {
 	case s.Cause.Kind == cause.ClosedParent: // nobody has seen yet whether etcd may use what is below
 		return s.newFinding(Now, because, append(hostFix, lab.Comment("then run etcdrill again"))...).with(Start)
 	case hostFix != nil:
-		return s.newFinding(Now, because, append(hostFix, s.adviseStart()...)...).with(Start)
+		return s.newFinding(Now, because, hostFix...).with(Start).proposing(Start, s.adviseStart())
 	case s.HasFailed() && !s.isCauseGone():
-		return s.newFinding(Now, stopped+", for a reason that etcdrill doesn't know"+log, s.Fill(s.Manager.Start)...).with(ReadLog)
+		return s.newFinding(Now, stopped+", for a reason that etcdrill doesn't know"+log).with(ReadLog).proposing(Start, start)
 	case s.Data != survey.Present:
-		fix := append(lab.Comments("etcdrill could not find out where its data is. Check before you start it"), s.Fill(s.Manager.Start)...)
-		return s.newFinding(Now, stopped+log, fix...).with(Start)
+		check := lab.Comment("etcdrill could not find out where its data is. Check before you start it")
+		return s.newFinding(Now, stopped+log, check).with(Start).proposing(Start, start)
 	}
-	return s.newFinding(Now, stopped+log, s.Fill(s.Manager.Start)...).with(Start)
+	return s.newFinding(Now, stopped+log).with(Start).proposing(Start, start)
 }
 
 // adviseSearch is for a server without data.
@@ -169,7 +170,8 @@ func (c *cluster) adviseSearch(s server) []lab.Advice {
 func (c *cluster) explainRunning(s server, name string) Finding {
 	a := s.Answer
 	running := name + " is running"
-	if s.PID > 0 {
+	isIdentified := s.Supervision.Service != "" && s.Problem == ""
+	if s.PID > 0 && !isIdentified { // The number keeps equal findings of several hosts apart.
 		running += fmt.Sprint(" as process ", s.PID)
 	}
 	_, isListed := s.FindListed(c.members)
@@ -185,11 +187,12 @@ func (c *cluster) explainRunning(s server, name string) Finding {
 	case s.Cause.Kind == cause.PeerCertificate && s.failsBelowTLS(): // that line of its log is an old one
 		return s.explainWaiting(running)
 	case s.Cause.Kind != "":
-		return s.newFinding(Now, fmt.Sprintf("%s but not working, because %s", running, s.Cause), s.fixCause()...).with(Restart)
+		return c.explainNotWorking(s, running)
 	case s.Problem != "":
 		return explainUnread(s, running)
 	case s.Pressure.CPU.Frozen:
-		return s.newFinding(Now, running+", but a signal has stopped it", lab.Script(fmt.Sprint("kill -CONT ", s.PID)))
+		resume := lab.Script(fmt.Sprint("kill -CONT ", s.PID))
+		return s.newFinding(Now, running+", but a signal has stopped it").proposing(Start, []lab.Advice{resume})
 	case c.serves && len(c.members) > 0 && !isListed && !a.Serves() && (a.Status.Up || s.isOnReadHost()):
 		return s.explainRemoved(running)
 	case a.Health == survey.Sick && !a.Status.Up:
@@ -199,6 +202,17 @@ func (c *cluster) explainRunning(s server, name string) Finding {
 		return Finding{}
 	}
 	return c.explainRefusal(s, name, running)
+}
+
+// explainNotWorking moves etcd's own words to Detail if the host's expired certificate says more. They differ from host to host.
+func (c *cluster) explainNotWorking(s server, running string) Finding {
+	because := running + " but not working, because "
+	f := s.newFinding(Now, because+s.Cause.String(), s.fixCause()...).with(Restart)
+	if s.Cause.Kind == cause.PeerCertificate && slices.ContainsFunc(s.host.Certificates, c.hasExpired) {
+		f.Detail = f.What
+		f.What = because + cause.Cause{Kind: s.Cause.Kind}.String()
+	}
+	return f
 }
 
 // explainRemoved is about a server that has not yet heard of its removal. It may still answer reads with old data.
@@ -261,7 +275,7 @@ func (c *cluster) explainRefusal(s server, name, running string) Finding {
 // explainHazards says what harm the next start of a server would do.
 func (c *cluster) explainHazards(s server) []Finding {
 	if s.Volatile.Why != "" {
-		return []Finding{explainVolatile(s)}
+		return []Finding{c.explainVolatile(s)}
 	}
 	urgency := Soon
 	if s.PID == 0 {
@@ -296,25 +310,11 @@ func (c *cluster) explainRunningUnmounted(s server, f Finding) Finding {
 	if s.Answer.Serves() && !c.isEmpty() {
 		f.Fix = slices.Concat(lab.Comments("save a snapshot first, because the mount hides its present data:"), s.Fill(s.Manager.Save), f.Fix)
 	}
-	f.Fix = append(f.Fix, lab.Comment("then use etcdrill recover to start it, which first checks the data on that disk"))
-	return f
-}
-
-// explainVolatile is urgent although the server may work, because the usual first aid, a restart, would destroy its data.
-func explainVolatile(s server) Finding {
-	fix := append(lab.Comments("save a snapshot now:"), s.Fill(s.Manager.Save)...)
-	if !s.Answer.Serves() && s.Volatile.Database != "" { // etcdctl could not log in, and the database doesn't change
-		fix = []lab.Advice{lab.Comment("copy its database now. `etcdrill restore` takes such a file with --db-copy:"),
-			lab.Script("(umask 077; set -C; " + lab.Quote([]string{"cat", s.Volatile.Database}) + " >/root/etcd-copy.db)")}
+	if command := s.adviseRecoverAll(); command != nil {
+		f.Fix = slices.Concat(f.Fix, lab.Comments("then let this start it, which first checks the data on that disk:"), command)
+	} else {
+		f.Fix = append(f.Fix, lab.Comment("then run etcdrill again before you start it, to check the data on that disk"))
 	}
-	fix = append(fix, lab.Comment(s.Volatile.Fix),
-		lab.Comment("run etcdrill again afterwards. It finds the data directories on the hosts, but not the file that you have saved"),
-		lab.Comment("if all of those are lost or older, restore that file"))
-	f := newFinding(Now, s.host.Name, "don't stop or restart etcd: that would destroy its data, because "+s.Volatile.Why, fix, splitBrain)
-	if s.Supervision.Disposable {
-		f.Urgency = Soon // some charts run it that way on purpose
-	}
-	f.Remedy = Remedy{Member: s.host.Name, Before: fix}
 	return f
 }
 
@@ -395,7 +395,9 @@ func explainAlarm(a, label, host, ctl string, revision int64) Finding {
 	switch a {
 	case "NOSPACE":
 		f.What = fmt.Sprintf("the database of %s has reached its quota, so it refuses writes (NOSPACE alarm)", label)
-		f.Fix = []lab.Advice{lab.Script(fmt.Sprintf("%s compaction --physical %d", slow, revision)),
+		f.Fix = nil
+		f.Proposal.Kind = FreeSpace
+		f.Proposal.Commands = []lab.Advice{lab.Script(fmt.Sprintf("%s compaction --physical %d", slow, revision)),
 			lab.Comment("on each member, one at a time:"), lab.Script(slow + " defrag"),
 			lab.Comment("if the database is still as large, its keys fill it: delete some, or raise quota-backend-bytes. Then:"),
 			lab.Script(ctl + " alarm disarm")}

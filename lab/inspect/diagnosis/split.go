@@ -85,11 +85,20 @@ func (s server) advertisesScheme(scheme string) bool {
 
 func (c *cluster) explainSplit(split *survey.Split) Finding {
 	stray := c.servers[max(0, slices.IndexFunc(c.servers, func(s server) bool { return split.SideOf(s.host.Name) > 0 }))]
-	byHand := fmt.Sprintf("by hand, to continue with the data of %s: make sure that they are running, and on %s:",
-		split.Sides[0].Names(), strings.Join(split.Others(0), ", "))
-	fix := slices.Concat(lab.Comments("decide whose data you need. Save a snapshot of each side that is running"),
-		stray.adviseRecover(), lab.Comments(byHand), stray.Rejoin())
-	return newFinding(Now, "", split.String(), fix, splitBrain)
+	decide := lab.Comments("decide whose data you need. Save a snapshot of each side that is running")
+	f := newFinding(Now, "", split.String(), decide, splitBrain)
+	if command := stray.adviseRecover(); command != nil {
+		f.Fix = append(f.Fix, command...)
+		return f
+	}
+	if !split.Sides[0].HasQuorum() { // Nobody could join it.
+		f.Fix = append(f.Fix, lab.Comment("then restore that data on all members: `etcdrill help incidents`"))
+		return f
+	}
+	others := strings.Join(split.Others(0), ", ")
+	byHand := fmt.Sprintf("by hand, to continue with the data of %s: stop etcd on %s. Then make sure that it runs on %[1]s, and on %[2]s:",
+		split.Sides[0].Names(), others)
+	return f.proposing(Restore, slices.Concat(lab.Comments(byHand), stray.Rejoin()))
 }
 
 // findHistories returns nil unless the survey has the close comparison by which a plan chooses among sides.

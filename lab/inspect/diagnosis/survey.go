@@ -131,6 +131,7 @@ func (s *Survey) test(ctx context.Context, c *cluster, clients *lab.Cluster, o O
 		if x.needsTrial() && o.Try != nil {
 			x.Trial = o.Try(ctx, clients.Nodes[i], x.Server)
 			x.Cause = cmp.Or(x.Trial.Cause, x.Cause)
+			x.CauseIsGone = x.CauseIsGone && !x.Trial.Cause.IsFound() // No change of a setting mends the data.
 		}
 		return nil
 	})
@@ -142,6 +143,9 @@ func (s *Survey) test(ctx context.Context, c *cluster, clients *lab.Cluster, o O
 
 	if !o.Quick {
 		c.readLinks(ctx, clients)
+	}
+	if !c.serves && !o.Quick {
+		c.readLaggingLogs(ctx, clients)
 	}
 
 	scope := health.Agreement

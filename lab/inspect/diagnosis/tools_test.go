@@ -12,13 +12,18 @@ import (
 func TestAdviceFitsTheToolsOfItsHost(t *testing.T) {
 	s := &Survey{Hosts: []found.Host{
 		{Name: "complete"},
-		{Name: "bare", MissingTools: []string{"ss"}},
+		{Name: "bare", MissingTools: []string{"ss", "crictl"}},
 		{Name: "pod", Servers: []*found.Server{{Supervision: found.Supervision{NoShell: true}}}},
 	}}
 	for host, want := range map[string]string{"": "ss", "complete": "ss", "bare": "# the host has no ss", "pod": "# in a container"} {
-		got := lab.JoinMessage(s.fitToHost(Finding{Host: host, Fix: []lab.Advice{lab.Script("ss -ltnp")}}), "\n").String()
+		got := lab.JoinMessage(s.fitToHost(host, []lab.Advice{lab.Script("ss -ltnp")}), "\n").String()
 		if !strings.HasPrefix(got, want) || !strings.HasSuffix(got, "ss -ltnp") {
 			t.Errorf("%s: %q", host, got)
+		}
+	}
+	for host, want := range map[string]lab.Place{"complete": lab.PlaceHost, "bare": lab.PlaceNone} {
+		if got := s.fitToHost(host, []lab.Advice{lab.Script("crictl ps")}); len(got) != 1 || got[0].Place != want {
+			t.Errorf("crictl on %s: %q", host, got)
 		}
 	}
 }

@@ -17,19 +17,32 @@ import (
 // retestCause tests the cause of the last failed start again. The log stays the same until the next start, which may be
 // unsafe without a repair. What can't be tested is neither gone nor seen to remain.
 func (s *Server) retestCause(ctx context.Context, h lab.Host) {
-	if s.Cause.Kind == cause.BadSetting {
-		isShadowed, isKnown := s.isStillShadowed()
-		s.causeRemains = isShadowed
-		s.CauseIsGone = isKnown && !isShadowed
-		return
+	s.isRetested = true
+	switch kind := s.Cause.Kind; {
+	case !s.Cause.IsFound():
+	case s.Cause.IsLimit():
+		s.retestLimit(ctx, h)
+	case kind == cause.BadSetting:
+		s.retestSetting(ctx, h)
+	case kind == cause.Permission:
+		s.retestPermission(ctx, h)
+	case kind == "":
+		s.CauseIsGone = cause.WasStarting(s.log) && s.hasChanged(ctx, h, lastStart, s.listAllDefinitions()...)
+	default:
+		s.causeRemains = kind == cause.NoBinary && s.lacksBinary
+		isReconfigured := s.isReconfigured(ctx, h)
+		s.CauseIsGone = isReconfigured || s.isCauseGone(ctx, h)
 	}
+}
+
+func (s *Server) retestPermission(ctx context.Context, h lab.Host) {
 	closed, wasOpened := s.testParents(ctx, h)
 	if closed != "" {
 		s.Cause.Kind = cause.ClosedParent
 		s.Cause.Path = closed
+		return
 	}
-	s.causeRemains = s.Cause.Kind == cause.NoBinary && s.lacksBinary
-	s.CauseIsGone = wasOpened || s.isCauseGone(ctx, h)
+	s.CauseIsGone = wasOpened || s.isFileReadable(ctx, h) || s.isDataUsableAgain(ctx, h)
 }
 
 func (s *Server) isCauseGone(ctx context.Context, h lab.Host) bool {
@@ -47,7 +60,7 @@ func (s *Server) isCauseGone(ctx context.Context, h lab.Host) bool {
 		return s.ReadInstalledRelease(ctx, h) == "3.5"
 	case cause.DiskFull:
 		return s.hasRoomAgain(ctx, h)
-	case cause.Permission, cause.Certificate:
+	case cause.Certificate:
 		return s.isFileReadable(ctx, h)
 	}
 	return false
@@ -116,4 +129,20 @@ func (s *Server) isFileReadable(ctx context.Context, h lab.Host) bool {
 		}
 	}
 	return false
+}
+
+// isDataUsableAgain is for data that etcd was not allowed to use. It also wants a change on the way to that data, because the test
+// doesn't see what a sandbox or SELinux denies.
+func (s *Server) isDataUsableAgain(ctx context.Context, h lab.Host) bool {
+	denied := s.Cause.FindDeniedData(s.DataDir, s.WALDir)
+	if denied == "" || !s.HasDir || len(s.Mounts) > 0 {
+		return false
+	}
+	var way []string
+	for dir := denied; dir != "/"; dir = path.Dir(dir) {
+		way = append(way, dir)
+	}
+	const script = asItsUser + `shift
+denied=$(run find -H "$@" '(' ! -readable -o ! -writable ')' -print -quit) && [ -z "$denied" ] && echo yes`
+	return s.hasChanged(ctx, h, lastStart, way...) && s.run(ctx, h, script, s.User, s.DataDir, cmp.Or(s.SeparateWAL(), s.DataDir)) != ""
 }

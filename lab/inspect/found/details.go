@@ -1,7 +1,6 @@
 package found
 
 import (
-	"bytes"
 	"cmp"
 	"context"
 	"crypto/sha256"
@@ -10,7 +9,6 @@ import (
 	"io/fs"
 	"maps"
 	"path"
-	"regexp"
 	"slices"
 	"strings"
 	"time"
@@ -217,9 +215,14 @@ func (s *Server) readMessages(ctx context.Context, h lab.Host) error {
 
 // readCause finds out from its files and its host why the server does not run.
 func (s *Server) readCause(ctx context.Context, h lab.Host) {
-	if s.isLeftOver() || s.Runs() {
+	if s.isLeftOver() {
 		return
 	}
+	if s.Runs() {
+		s.findLimitOfLoop(ctx, h)
+		return
+	}
+	s.findKillAtMemoryLimit()
 	if s.Data == survey.Present {
 		s.NoteGap(s.ReadFiles(ctx, s.Node(h)))
 	}
@@ -228,20 +231,17 @@ func (s *Server) readCause(ctx context.Context, h lab.Host) {
 }
 
 func (s *Server) explainLog(log []byte) {
-	// In a crash loop, the next run may have begun since the host was read.
-	again := bytes.LastIndex(log, []byte("Scheduled restart job"))
-	if s.PID == 0 && again >= 0 && !regexp.MustCompile(`Main process exited|Stopping |received signal|ready to serve`).Match(log[again:]) {
-		log = log[:again]
-	}
-	s.SetSaid(cause.FromLog(string(log), s.PID != 0))
+	s.log = string(log)
+	s.SetSaid(cause.FromLog(s.log, s.PID != 0))
 	if s.PID != 0 {
 		return
 	}
-	messages, fatal := etcd.FindLastRun(string(log))
-	s.StoppedOnPurpose = fatal == "" && slices.ContainsFunc(messages, func(line string) bool {
+	messages, fatal := cause.FindEndedRun(s.log)
+	hasCause := s.Cause.IsFound()
+	s.StoppedOnPurpose = !hasCause && slices.ContainsFunc(messages, func(line string) bool {
 		return strings.Contains(line, "received signal") || strings.Contains(line, "received terminated signal")
 	})
-	s.Killed = fatal == "" && slices.ContainsFunc(messages, func(line string) bool { return strings.Contains(line, "status=9/KILL") })
+	s.Killed = !hasCause && slices.ContainsFunc(messages, func(line string) bool { return strings.Contains(line, "status=9/KILL") })
 	s.Last = fatal
 	if fatal == "" && len(messages) > 0 {
 		s.Last = messages[len(messages)-1]

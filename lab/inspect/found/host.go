@@ -143,9 +143,12 @@ type Server struct {
 
 	supervisor      LogReader
 	hasReadVolatile bool
+	unit            SystemdUnit        // nil if it has none
+	log             string             // the end of it, if it doesn't serve
+	isRetested      bool               // see retestCause
 	causeRemains    bool               // the host still shows what made its last start fail
 	lacksBinary     bool               // its host can't run that file. Its unit may see other files
-	env             []string           // beside Argv
+	command         Command            // also if etcd would refuse it, unlike Argv
 	typed           survey.ClientFiles // with --cert and --key
 	rest            string             // where the host has files that are in no mount, such as /proc/812/root
 }
@@ -266,6 +269,7 @@ func (r *Reader) readServers(all []Supervisor, managers Managers) error {
 
 	for _, s := range r.Host.Servers {
 		s.Assign(all)
+		s.unit = r.FindUnit(s.Unit)
 		if s.PID != 0 || s.Supervision.Immutable {
 			r.Host.dataDirs = append(r.Host.dataDirs, s.DataDir)
 		}
@@ -305,6 +309,7 @@ func FindSame(running []*Server, s *Server) *Server {
 
 // ReadSettings reads the settings that a server has, or would have after its start.
 func (r *Reader) ReadSettings(s *Server, began Command) {
+	s.command = began
 	settings, err := settings.ParseStart(began.Argv, began.Env, began.Dir, func(file string) ([]byte, error) {
 		if strings.Contains(file, unknownMark) {
 			return nil, errors.New("the name of its configuration file is known only when it starts")
@@ -332,7 +337,6 @@ func (r *Reader) ReadSettings(s *Server, began Command) {
 	}
 	s.Settings = settings
 	s.Argv = began.Argv
-	s.env = began.Env
 	if dir := settings.DataDir; dir != "" {
 		s.DataDir = s.HostPath(dir)
 		s.WALDir = path.Join(s.DataDir, "member", "wal")

@@ -4,7 +4,7 @@ echo tools | must grep tools | must sed p | must sort | must tr a b | must head 
 read -r name </proc/sys/kernel/hostname && echo "host $name"
 grep -B1 '/32 host LOCAL' /proc/net/fib_trie | sed -n 's/.*-- /address /p' | sort -u
 sed 's/^/inet6 /' /proc/net/if_inet6
-for tool in etcdctl etcdutl findmnt fuser ip ss; do
+for tool in crictl etcdctl etcdutl findmnt fuser ip ss; do
 	PATH=$PATH:/usr/local/bin:/opt/bin:/snap/bin:/usr/sbin:/sbin command -v $tool >/dev/null || echo "lacks $tool"
 done
 names=$1 units=$2

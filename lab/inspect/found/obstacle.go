@@ -5,7 +5,6 @@ import (
 	"slices"
 
 	"github.com/etcdrill/etcdrill/lab"
-	"github.com/etcdrill/etcdrill/lab/etcd/settings"
 	"github.com/etcdrill/etcdrill/lab/inspect/cause"
 )
 
@@ -16,39 +15,20 @@ type Obstacle struct {
 	IsCertain bool
 }
 
-// FindObstacle reads the log of a stopped server, unless a diagnosis has done that.
-func (s *Server) FindObstacle(ctx context.Context, h lab.Host) (Obstacle, error) {
-	if s.PID != 0 {
-		return Obstacle{}, nil
-	}
-	if s.Last == "" {
-		if err := s.readMessages(ctx, h); err != nil {
-			return Obstacle{}, err
-		}
+// FindObstacle tests the cause that a survey has read from the messages of a stopped server, unless a diagnosis has done that.
+func (s *Server) FindObstacle(ctx context.Context, h lab.Host, said cause.Cause) Obstacle {
+	if !s.isRetested && isObstacle(said) {
+		s.Cause = said
 		s.retestCause(ctx, h)
 	}
-
-	kinds := []cause.Kind{cause.NoBinary, cause.UnknownFlag, cause.BadSetting, cause.Certificate, cause.PortInUse, cause.AddressGone}
-	if s.CauseIsGone || !slices.Contains(kinds, s.Cause.Kind) {
-		return Obstacle{}, nil
+	if s.CauseIsGone || !isObstacle(s.Cause) {
+		return Obstacle{}
 	}
-	return Obstacle{Cause: s.Cause, IsCertain: s.Restarting || s.causeRemains}, nil
+	return Obstacle{Cause: s.Cause, IsCertain: s.Restarting || s.causeRemains}
 }
 
-// isStillShadowed is about a start that has failed because a setting was both a variable and a flag.
-func (s *Server) isStillShadowed() (isShadowed, isKnown bool) {
-	variable := s.Cause.Subject()
-	flags, err := settings.ParseFlags(s.Argv)
-	knowsFlags := err == nil && len(s.Argv) > 0
-	isWrapped := len(s.Files) > 0 || len(s.Mounts) > 0 || s.Supervision.HiddenSettings // Scripts and images add variables.
-	if variable == "" || !knowsFlags || isWrapped {
-		return false, false
-	}
-
-	for flag := range flags {
-		if settings.VariableOf(flag) == variable && hasVariable(s.env, variable) {
-			return true, true
-		}
-	}
-	return false, true
+// isObstacle leaves out the limits on memory and time, which a member may keep to with other data.
+func isObstacle(c cause.Cause) bool {
+	return slices.Contains([]cause.Kind{cause.NoBinary, cause.UnknownFlag, cause.BadSetting, cause.Certificate, cause.PortInUse,
+		cause.AddressGone, cause.OpenFiles, cause.FileSize, cause.Threads}, c.Kind)
 }

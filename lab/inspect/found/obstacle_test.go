@@ -4,6 +4,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/etcdrill/etcdrill/fixtures/ruletest"
 	"github.com/etcdrill/etcdrill/lab/inspect/cause"
 	"github.com/etcdrill/etcdrill/lab/inspect/survey"
 )
@@ -18,18 +19,16 @@ func TestAnObstacleIsCertainOnlyIfItIsStillSeen(t *testing.T) {
 		cause  cause.Cause
 		want   string
 	}{
-		"a variable and a flag":   {Server{Argv: argv, env: env}, shadowed, certain},
-		"the variable is gone":    {Server{Argv: argv}, shadowed, none},
-		"the flag is gone":        {Server{Argv: argv[:1], env: env}, shadowed, none},
-		"a script may set it":     {Server{Argv: argv, Files: []string{"start.sh"}}, shadowed, possible},
+		"a variable and a flag":   {Server{command: Command{Argv: argv, Env: env}}, shadowed, certain},
+		"the variable is gone":    {Server{command: Command{Argv: argv}}, shadowed, none},
+		"the flag is gone":        {Server{command: Command{Argv: argv[:1], Env: env}}, shadowed, none},
+		"a script may set it":     {Server{command: Command{Argv: argv}, Files: []string{"start.sh"}}, shadowed, possible},
 		"the binary is missing":   {Server{lacksBinary: true}, cause.Cause{Kind: cause.NoBinary}, certain},
 		"some binary is there":    {Server{}, cause.Cause{Kind: cause.NoBinary}, possible},
 		"a crash loop":            {Server{Record: survey.Record{Restarting: true}}, cause.Cause{Kind: cause.UnknownFlag}, certain},
 		"new data mends the loop": {Server{Record: survey.Record{Restarting: true}}, cause.Cause{Kind: cause.WALDamaged}, none},
-		"it has started since":    {Server{Record: survey.Record{PID: 7}, lacksBinary: true}, cause.Cause{Kind: cause.NoBinary}, none},
 	} {
-		c.server.Cause = c.cause
-		obstacle, err := c.server.FindObstacle(t.Context(), nil)
+		obstacle := c.server.FindObstacle(t.Context(), &ruletest.Host{}, c.cause)
 		got := none
 		switch {
 		case obstacle.IsCertain:
@@ -37,8 +36,8 @@ func TestAnObstacleIsCertainOnlyIfItIsStillSeen(t *testing.T) {
 		case obstacle.IsFound():
 			got = possible
 		}
-		if got != c.want || err != nil {
-			t.Errorf("%s: got %s and %v, want %s", name, got, err, c.want)
+		if got != c.want {
+			t.Errorf("%s: got %s, want %s", name, got, c.want)
 		}
 	}
 }

@@ -18,7 +18,8 @@ import (
 type SystemdUnit map[string]string
 
 const unitProperties = "Id,Names,LoadState,ActiveState,SubState,UnitFileState,NeedDaemonReload,MemoryMax,MemoryLimit,MainPID,User," +
-	"FragmentPath,ExecStart,Environment,EnvironmentFiles,WorkingDirectory,RootDirectory,BindPaths,BindReadOnlyPaths"
+	"FragmentPath,ExecStart,Environment,EnvironmentFiles,WorkingDirectory,RootDirectory,BindPaths,BindReadOnlyPaths," +
+	"DropInPaths,LimitNOFILE,LimitFSIZE,TimeoutStartUSec"
 
 // Runs tells whether systemd has started the unit, or is about to.
 func (u SystemdUnit) Runs() bool {
@@ -90,6 +91,26 @@ func (r *Reader) readCommand(u SystemdUnit) (Command, error) {
 	command, _, _ = strings.Cut(command, " ;")
 	s.Argv = s.replaceVariables(strings.Fields(command))
 	return s, nil
+}
+
+// listFiles lists the unit's file and its drop-ins. Later ones override earlier ones.
+func (u SystemdUnit) listFiles() []string {
+	return strings.Fields(u["FragmentPath"] + " " + u["DropInPaths"])
+}
+
+// listEnvironmentFiles also lists optional ones that are missing.
+func (u SystemdUnit) listEnvironmentFiles() (files []string) {
+	for line := range strings.Lines(u["EnvironmentFiles"]) {
+		if file, _, _ := strings.Cut(strings.TrimSpace(line), " ("); file != "" {
+			files = append(files, file)
+		}
+	}
+	return files
+}
+
+// listDropInDirs lists the directories that change when somebody removes a drop-in, also by `systemctl revert`.
+func (u SystemdUnit) listDropInDirs() []string {
+	return []string{"/etc/systemd/system/" + u["Id"] + ".d", "/etc/systemd/system.control/" + u["Id"] + ".d"}
 }
 
 // mounts are the directories that the unit sees at other paths than the host.

@@ -15,6 +15,7 @@ import (
 	"github.com/etcdrill/etcdrill/lab/etcd/settings"
 	"github.com/etcdrill/etcdrill/lab/hostfs"
 	"github.com/etcdrill/etcdrill/lab/inspect/found"
+	"github.com/etcdrill/etcdrill/lab/inspect/survey"
 	"github.com/etcdrill/etcdrill/lab/supervisor/supervisors"
 )
 
@@ -127,12 +128,16 @@ func CheckMounted(ctx context.Context, e *lab.Env, m *lab.Node) error {
 }
 
 // FindObstacle finds what would keep a member from starting with other data, too. It only finds one in a preview.
-func FindObstacle(ctx context.Context, m *lab.Node) (found.Obstacle, error) {
+func FindObstacle(ctx context.Context, reader *survey.Reader, m *lab.Node) (found.Obstacle, error) {
 	service, isRead := m.Etcd.Service.(previewed)
-	if !isRead {
+	if !isRead || service.Server().Runs() {
 		return found.Obstacle{}, nil
 	}
-	return service.Server().FindObstacle(ctx, m.Host)
+	said, err := reader.ReadSaid(ctx, reader.Records.Find(m.Name))
+	if err != nil {
+		return found.Obstacle{}, err
+	}
+	return service.Server().FindObstacle(ctx, m.Host, said), nil
 }
 
 // RefuseUnmounted is the refusal of CheckMounted.

@@ -36,6 +36,8 @@ type Cluster struct {
 	// Histories is the result of FindHistories, once a plan has asked for it.
 	Histories Split
 	Rounds    []HashRound
+	// Rebuilds are those that etcdrill remembers, the oldest first. They are from its journals, so a Reader's caller sets them.
+	Rebuilds []Rebuild
 
 	supplied map[need]bool
 	pending  []need
@@ -79,13 +81,14 @@ const (
 	content                            // Keys, LastKey, Values
 	entries                            // Entries
 	difference                         // Differences
+	outlived                           // Outlived
 )
 
 // need is a part with its arguments.
 type need struct {
 	part    Part
 	members string // joined by separator
-	other   string // the member to compare with
+	other   string // the member to compare with, or the ID of a rebuilt cluster
 	after   uint64 // an index of the log
 	limit   time.Duration
 }

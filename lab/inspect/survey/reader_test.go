@@ -113,3 +113,12 @@ func TestSurveyIsOutdatedByALeaderOrAnotherProcess(t *testing.T) {
 		}
 	}
 }
+
+func TestALogThatWasReadAfterTheDatabaseIsNotReadAgain(t *testing.T) {
+	m := &lab.Node{Name: "m1", Host: &ruletest.Host{Broken: io.EOF}}
+	r := &Record{read: readings{files: &datadir.DataFiles{WAL: true, Database: true, Applied: 20},
+		log: &datadir.Log{End: datadir.Position{Term: 2, Index: 9}}}}
+	if err := r.ReadFiles(t.Context(), m); err != nil || !r.HasLog() {
+		t.Errorf("its log is %v: %v", r.Log.End, err)
+	}
+}

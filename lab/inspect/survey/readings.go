@@ -151,16 +151,22 @@ func (r *Record) ReadFiles(ctx context.Context, m *lab.Node) error {
 		r.Data = Present
 	}
 	err := r.readLog(ctx, m)
-	if err == nil && r.Stored.IsBehind(r.Log) { // It only seems so if the member has run since its database was read.
-		r.read.files = nil
-		err = r.ReadStored(ctx, m)
-	}
-	if err == nil && r.Stored.IsAhead(r.Log) { // And it only seems so if it has run since its log was read.
-		r.read.log = nil
-		err = r.readLog(ctx, m)
+	if err == nil && r.Stored.IsBehind(r.Log) {
+		err = r.rereadDatabase(ctx, m)
 	}
 	r.Cause = cause.Explain(r.Stored, r.Log, r.Cause)
 	return err
+}
+
+// rereadDatabase is for a database that seems older than the log, as it also does if the member has run between the two reads.
+// If the member has run yet again, the database is now ahead, and the log is the outdated read.
+func (r *Record) rereadDatabase(ctx context.Context, m *lab.Node) error {
+	r.read.files = nil
+	if err := r.ReadStored(ctx, m); err != nil || !r.Stored.IsAhead(r.Log) {
+		return err
+	}
+	r.read.log = nil
+	return r.readLog(ctx, m)
 }
 
 // readLog leaves a log empty that is damaged or missing. One that could not be read is an error.

@@ -45,6 +45,8 @@ func (rd *Reader) readOfMember(ctx context.Context, n need) (err error) {
 		r.readEntries(ctx, m, n.after)
 	case difference:
 		err = rd.readDifference(ctx, r, rd.Records.Find(n.other))
+	case outlived:
+		rd.readOutlived(ctx, r, n.other)
 	}
 	return err
 }

@@ -138,6 +138,8 @@ type History struct {
 	UnreadEntries string
 	// Joined has the IDs of the members that its log shows to have joined as learners.
 	Joined []string
+	// Outlived has the IDs of the rebuilt clusters that were proved to have begun with all that it has.
+	Outlived []string
 
 	Outline datadir.Outline
 	V2Keys  string // describes them; empty if it has none

@@ -10,6 +10,7 @@ import (
 	"github.com/etcdrill/etcdrill/lab/address"
 	"github.com/etcdrill/etcdrill/lab/inspect/diagnosis"
 	"github.com/etcdrill/etcdrill/lab/inspect/survey"
+	"github.com/etcdrill/etcdrill/lab/recovery/internal/decide"
 	"github.com/etcdrill/etcdrill/lab/recovery/plan"
 )
 
@@ -37,7 +38,7 @@ func Advise(ctx context.Context, c *lab.Cluster, look []lab.Status) (advice []Ad
 	if taken.FindSplit() != nil {
 		return adviseSides(ctx, taken.Reader)
 	}
-	for _, f := range taken.Diagnose().Findings {
+	for _, f := range plan.Advise(taken.Diagnose()).Findings {
 		a := Advice{Member: f.Host, What: f.Headline(), Fix: f.Remedy.Before}.With(f.Remedy.Commands()...)
 		if f.Remedy.Kind == diagnosis.Readdress && c.Spec.Target().HasOutsiders {
 			a.What += ". " + address.UnlessRouted
@@ -72,10 +73,9 @@ func adviseSides(ctx context.Context, reader *survey.Reader) (advice []Advice) {
 	ctx, cancel := context.WithTimeout(ctx, time.Minute)
 	defer cancel()
 	var split survey.Split
-	var ways []plan.Way
-	err := reader.Supply(ctx, func() {
-		split, _ = reader.FindHistories() // it fails only for want of a part
-		ways = (&plan.Planner{Cluster: reader.Cluster}).ListWays(split)
+	ways, err := decide.With(ctx, reader, func(p *plan.Planner) ([]plan.Way, error) {
+		split, _ = p.FindHistories() // it fails only for want of a part
+		return p.ListWays(split), nil
 	})
 	if err != nil {
 		return []Advice{Advice{What: reader.Split.String()}.With(diagnosis.Recover())}

@@ -18,6 +18,7 @@ import (
 	"github.com/etcdrill/etcdrill/lab/inspect/survey"
 	"github.com/etcdrill/etcdrill/lab/operation"
 	"github.com/etcdrill/etcdrill/lab/recovery"
+	"github.com/etcdrill/etcdrill/lab/recovery/plan"
 	"github.com/etcdrill/etcdrill/lab/recovery/renew"
 )
 
@@ -30,6 +31,7 @@ type Assessment struct {
 	Refused error   `json:"-"`                 // of which Refusal is the text; may be nil
 
 	snapshotUnused string // See plan.Advice.
+	isOutdated     bool   // The reads for its plans contradict those for its findings.
 }
 
 // Assess changes nothing.
@@ -43,7 +45,7 @@ func (r *Recovery) Assess(ctx context.Context) (*Assessment, error) {
 	if open != nil {
 		return r.assessInterrupted(ctx, bare, *open)
 	}
-	a, err := r.assessCluster(ctx, bare)
+	a, err := r.assessUntilConsistent(ctx, func() (*Assessment, error) { return r.assessCluster(ctx, bare) })
 	if err == nil && r.Restore.File != "" && !r.mayHaveRestored {
 		a.explainUnusedSnapshot(r.Restore.File)
 	}
@@ -84,11 +86,6 @@ func (r *Recovery) assessCluster(ctx context.Context, bare *lab.Cluster) (*Asses
 	keepSurvey(bare, taken)
 
 	if plan, err := p.planRenewal(ctx, bare); plan != nil || err != nil {
-		if stops := diagnosis.AdviseStops(a.Findings); len(stops) > 0 {
-			a.Findings = slices.Concat(stops, a.Findings)
-			const next = "stop etcd as shown above, and run this again. It then renews the certificates, and asks which data to keep"
-			err = cmp.Or(err, lab.Failf(next))
-		}
 		return a.with([]*Plan{plan}, err), ctx.Err()
 	}
 	c, err := r.Target.Read(ctx)
@@ -103,6 +100,7 @@ func (r *Recovery) assessCluster(ctx context.Context, bare *lab.Cluster) (*Asses
 	p.reader = taken.Continue(p.e)
 	p.findings = slices.DeleteFunc(slices.Clone(a.Findings), func(f diagnosis.Finding) bool { return !f.Concerns(c) })
 	plans, refusal := p.plan(ctx)
+	a.isOutdated = p.isOutdated(ctx, plans, refusal)
 	if refusal == nil && len(plans) > 0 && r.CheckHosts != nil {
 		refusal = r.CheckHosts(ctx)
 	}
@@ -119,7 +117,7 @@ func (r *Recovery) assessCluster(ctx context.Context, bare *lab.Cluster) (*Asses
 }
 
 func (r *Recovery) diagnose(taken *diagnosis.Survey) diagnosis.Diagnosis {
-	d := taken.Diagnose()
+	d := plan.Advise(taken.Diagnose())
 	if d.Empty && d.Verdict == lab.Pass && r.Restore.File != "" {
 		d.Verdict = lab.Fail
 		d.Findings = slices.Insert(d.Findings, 0, diagnosis.Finding{Urgency: diagnosis.Now,
@@ -143,7 +141,7 @@ func (r *Recovery) survey(ctx context.Context, bare *lab.Cluster) (*diagnosis.Su
 func referToOtherCluster(opened *lab.Cluster, findings []diagnosis.Finding) error {
 	for _, f := range findings {
 		if f.Urgency == diagnosis.Now && !f.Concerns(opened) && f.Unit() != "" {
-			return lab.Failf("these hosts have several clusters, and recover changes one at a time. For the one that is named above:\n  %s",
+			return lab.Failf("these hosts have several clusters, and recover changes one at a time. For the one that has the problem:\n  %s",
 				lab.Etcdrill("recover", "--unit", f.Unit()))
 		}
 	}
@@ -205,16 +203,19 @@ func (r *Recovery) assessInterrupted(ctx context.Context, bare *lab.Cluster, ope
 		ending := &operation.Ending{Direction: direction, Table: recovery.Operations(), Access: access}
 		ending.ConfirmLoss = r.ConfirmLoss
 		offer, err := gate.Preview(ctx, r.lookEnv(c), ending)
+		if errors.As(err, new(*operation.NoReturnError)) {
+			continue
+		}
 		if err != nil {
 			return nil, err
 		}
 		plan := newPlan(offer)
 		plan.ends = &open
+		plan.Summary = "Roll it back"
 		plans = append(plans, plan)
 	}
 
 	plans[0].Summary = "Resume it"
-	plans[1].Summary = "Roll it back, if it is not past its point of no return"
 	plans[0].Code = cmp.Or(log.codeOf(open), plans[0].Code)
 	if open.Back {
 		plans = plans[1:]

@@ -16,9 +16,14 @@ type Plan struct {
 	Steps     []string `json:"steps,omitempty"`
 	GivesUp   string   `json:"gives_up,omitempty"` // the writes that clients lose by it
 	Caveat    string   `json:"caveat,omitempty"`   // what else to know before it is confirmed
+	NoUndo    string   `json:"no_undo,omitempty"`  // why no command will bring back all that it gives up
+	ToDo      string   `json:"to_do,omitempty"`    // what it leaves to people
 	Seconds   int      `json:"seconds,omitempty"`  // an estimate
 	Code      string   `json:"code"`               // confirms it
+	// Serving are the hosts that still take writes which the plan gives up.
+	Serving []ServingHost `json:"serving,omitempty"`
 
+	remarks      []string // caveats that only the operation knows of
 	offer        gate.Offer
 	usesSnapshot bool
 	ends         *operation.State // the interrupted operation that it ends; nil for other plans
@@ -26,7 +31,16 @@ type Plan struct {
 }
 
 func newPlan(offer gate.Offer) *Plan {
-	return &Plan{Operation: offer.Name, GivesUp: offer.Loss.String(), Code: offer.Code(), offer: offer}
+	noUndo := strings.Join(offer.NoUndo, ", and ")
+	return &Plan{Operation: offer.Name, GivesUp: offer.Loss.String(), NoUndo: noUndo, Code: offer.Code(), offer: offer}
+}
+
+// acceptEarlier gives the plan the code that it had on an earlier screen, if consent to that still covers it.
+func (p *Plan) acceptEarlier(code string) {
+	if earlier, found := p.offer.FindEarlier(code); found {
+		p.offer.Plan = earlier
+		p.Code = earlier.Code()
+	}
 }
 
 // giveUp adds a loss that the operation doesn't know of. The code covers it.
@@ -46,6 +60,9 @@ func (p *Plan) DescribeLoss() string {
 		loss = "Gives up " + p.GivesUp + ". The old data stays on the hosts."
 	case p.Caveat != "":
 		loss = "None by this plan."
+	}
+	if p.NoUndo != "" {
+		loss += " No command undoes this: " + p.NoUndo + "."
 	}
 	return strings.TrimSpace(loss + " " + p.Caveat)
 }

@@ -2,6 +2,7 @@ package incident
 
 import (
 	"context"
+	"slices"
 	"strings"
 	"time"
 
@@ -47,7 +48,7 @@ func (p *planner) plan(ctx context.Context) ([]*Plan, error) {
 		}
 		if advice.Untried == nil {
 			p.snapshotUnused = advice.SnapshotUnused
-			return describe(advice.Options, previewed), advice.Refusal
+			return describe(advice.Options, previewed, p.reader.Records), advice.Refusal
 		}
 		key := advice.Untried.Key()
 		previewed[key], in.Previews[key] = p.preview(ctx, *advice.Untried)
@@ -65,12 +66,13 @@ func (p *planner) advise(ctx context.Context, in plan.Incident) (plan.Advice, er
 	return decide.With(ctx, p.reader, func(pure *plan.Planner) (plan.Advice, error) { return pure.Recover(in), nil })
 }
 
-func describe(options []plan.Option, previewed map[string]*Plan) (plans []*Plan) {
+func describe(options []plan.Option, previewed map[string]*Plan, members survey.Records) (plans []*Plan) {
 	for _, o := range options {
 		offered := previewed[o.Key()]
 		offered.Summary = o.Summary
 		offered.usesSnapshot = o.UsesSnapshot()
-		offered.Caveat = strings.Join(o.Caveats, " ")
+		offered.Caveat = strings.Join(slices.Concat(offered.remarks, o.Caveats), " ")
+		offered.ToDo = adviseLeftOut(o, members)
 		for _, writes := range o.AlsoGivesUp {
 			offered.giveUp(writes)
 		}
@@ -136,6 +138,9 @@ func (p *planner) preview(ctx context.Context, request plan.Request) (*Plan, pla
 	}
 
 	offered := newPlan(offer)
+	if err == nil && p.salvagesSide(request) {
+		offered, result.Refusal = p.offerSalvagedSide(ctx, request.Members, change, planned)
+	}
 	offered.Seconds = p.estimate(seconds)
 	offered.Steps = change.ListSteps()
 	return offered, result
@@ -150,6 +155,7 @@ func (p *planner) previewSide(ctx context.Context, keep []string, seconds int) (
 	offered := newPlan(gate.NewOffer(p.e.Cluster, side, planned))
 	offered.Seconds = p.estimate(seconds)
 	offered.Steps = side.ListSteps()
+	p.explainSide(offered, side.Decided())
 	return offered, plan.Preview{GivesUp: offered.GivesUp != ""}
 }
 
@@ -212,10 +218,11 @@ const catchUp = 5 * time.Minute
 
 // backup is nil if none is saved.
 func (p *planner) backup(name string) func(context.Context, *lab.Env) error {
-	if p.NoBackup || recovery.Operations().Find(name).OnlyStops || !backup.CanSaveBefore(name) {
+	kind := recovery.Operations().Find(name)
+	if p.NoBackup || kind.NoBackup != "" {
 		return nil
 	}
-	return backup.SaveBefore(name)
+	return backup.SaveBefore(kind)
 }
 
 // estimate adds the time for the data, which is copied about four times as fast as timeouts assume, and for kubelets.

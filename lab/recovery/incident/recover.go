@@ -51,8 +51,8 @@ type Recovery struct {
 	Target Target
 	NewEnv func(*lab.Cluster) *lab.Env
 	Survey diagnosis.Options
-	// Confirmed says that a code was given beforehand. Only then a plan is performed on a cluster that works.
-	Confirmed bool
+	// Code is the one that was given beforehand. Only with one, a plan is performed on a cluster that works.
+	Code string
 	// Restore has the snapshot for a cluster in which no member can start. Without a File, nothing is restored.
 	Restore  restore.Restore
 	NoBackup bool
@@ -108,7 +108,7 @@ func (r *Recovery) Run(ctx context.Context) (out *Outcome, err error) {
 			a.Plans = nil
 			a.Refusal = "the last plan did not help, so it is not repeated"
 		}
-		isOptional := a.Verdict == lab.Pass && (!r.Confirmed || len(out.Done) > 0)
+		isOptional := a.Verdict == lab.Pass && (r.Code == "" || len(out.Done) > 0)
 		if len(a.Plans) == 0 || isOptional {
 			return out, nil
 		}
@@ -222,6 +222,7 @@ func (r *Recovery) perform(ctx context.Context, a *Assessment) (chosen *Plan, er
 	}
 	var offers []gate.Offer
 	for _, p := range a.Plans {
+		p.acceptEarlier(r.Code)
 		offers = append(offers, p.offer)
 	}
 
@@ -233,15 +234,15 @@ func (r *Recovery) perform(ctx context.Context, a *Assessment) (chosen *Plan, er
 		r.log.add(kindKept, chosen.describeKept())
 	case chosen.offer.Access != gate.Members:
 	case chosen.ends != nil:
-		r.logKept(ctx, e, chosen.ends.Began)
+		r.logKept(ctx, e, chosen.ends.Name, chosen.ends.Began)
 	default:
-		r.logKept(ctx, e, began)
+		r.logKept(ctx, e, chosen.Operation, began)
 	}
 	return chosen, errors.Join(err, r.Target.Leave(ctx))
 }
 
-// logKept logs where operations have kept old data.
-func (r *Recovery) logKept(ctx context.Context, e *lab.Env, since time.Time) {
+// logKept logs where operations have kept old data, and how to go back to it.
+func (r *Recovery) logKept(ctx context.Context, e *lab.Env, name string, since time.Time) {
 	kept, unreached := recovery.FindKept(ctx, e, since)
 	if unreached != nil {
 		e.Note("", "not all old data could be listed: %s", unreached)
@@ -251,6 +252,7 @@ func (r *Recovery) logKept(ctx context.Context, e *lab.Env, since time.Time) {
 			r.log.add(kindKept, k.Node+":"+k.Path)
 		}
 	}
+	recovery.NoteUndo(ctx, e, name, kept)
 }
 
 // isEmpty tells that a member had no data to keep, as on a new disk. Its old settings are kept too.

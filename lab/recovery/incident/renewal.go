@@ -17,6 +17,14 @@ import (
 // planRenewal comes before all others, because no member can be asked or started with expired certificates. It
 // returns nothing if none has expired, and none is refused by a peer.
 func (p *planner) planRenewal(ctx context.Context, bare *lab.Cluster) (*Plan, error) {
+	renewal, err := p.chooseRenewal(ctx, bare)
+	if renewal == nil || err != nil {
+		return nil, err
+	}
+	return renewal, plan.RefuseBeforeStops(p.findings, "It then renews the certificates, and asks which data to keep")
+}
+
+func (p *planner) chooseRenewal(ctx context.Context, bare *lab.Cluster) (*Plan, error) {
 	d, err := plan.ChooseRenewal(p.seen, time.Now())
 	switch {
 	case err != nil:

@@ -47,6 +47,7 @@ func (f *FreeSpace) Steps(e *lab.Env) ([]operation.Step, error) {
 	c.AddStep(operation.Step{
 		Name:     "compact the history below revision " + revision,
 		Identity: "compact the history",
+		Details:  []string{"no command brings the older revisions back"},
 		Lasting:  "a compaction can't be undone",
 		Limit:    control.LargeDataLimit,
 		Do: withLeader(func(ctx context.Context, e *lab.Env, m *lab.Node) error {

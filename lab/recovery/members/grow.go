@@ -19,6 +19,9 @@ type Grow struct {
 	With    []string      `doc:"nodes to add (default: the first spare nodes)"`
 	CatchUp time.Duration `yaml:"catch-up" default:"5m" doc:"time limit for each new member to catch up; a large database adds 1s per 5MiB"`
 
+	// Discarded are nodes whose old data a confirmed choice between the sides of a split brain gives up.
+	Discarded []string `yaml:"-" json:"-"`
+
 	Decided plan.Grow `yaml:"-"`
 }
 
@@ -27,6 +30,11 @@ func (g *Grow) Decide(ctx context.Context, e *lab.Env, reader *survey.Reader) (e
 	g.Decided, err = decide.With(ctx, reader, func(p *plan.Planner) (plan.Grow, error) { return p.Grow(g.To, g.With) })
 	if err != nil || len(g.Decided.Join) == 0 {
 		return err
+	}
+	for _, name := range g.Discarded {
+		only := state.OnlyCopy{Member: name, Discarded: true}
+		only.Unknown = "it was a side of a split brain"
+		g.Decided.Only = append(g.Decided.Only, only)
 	}
 	if err := checkNewHosts(ctx, e, g.Decided.Was, g.Decided.Join); err != nil {
 		return err

@@ -341,6 +341,7 @@ func (c *StepBuilder) removeMember(name, heir string) {
 		s.Details = append(s.Details, only.String())
 		if only.Any() {
 			s.GivesUp = "the changes that only " + name + " has"
+			s.NoUndo = only.NoUndo
 		}
 	}
 	if old, _ := c.Was.Members.Find(name); old.Down {

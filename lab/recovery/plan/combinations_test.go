@@ -22,24 +22,30 @@ import (
 func TestEveryCombinationOfUpToThreeMembers(t *testing.T) {
 	t.Parallel()
 	c := newChecker(t)
-	states := listMemberStates()
-	var extend func(members []memberState, from int)
-	extend = func(members []memberState, from int) {
+	forEachCombination(func(members []memberState) {
 		for _, hasSnapshot := range []bool{false, true} {
 			c.check(combination{members: c.shuffle(members), hasSnapshot: hasSnapshot})
 		}
+	})
+	c.report()
+}
+
+// forEachCombination has up to three members, in one of their orders.
+func forEachCombination(check func([]memberState)) {
+	states := listMemberStates()
+	var extend func(members []memberState, from int)
+	extend = func(members []memberState, from int) {
+		check(members)
 		for i := from; i < len(states) && len(members) < 3; i++ {
 			extend(append(slices.Clip(members), states[i]), i)
 		}
 	}
 	extend(nil, 0)
-	c.report()
 }
 
 func TestSampleOfFiveMembersAndBrokenLinks(t *testing.T) {
 	t.Parallel()
 	c := newChecker(t)
-	states := listMemberStates()
 	for n := range 3000 {
 		sample := combination{hasSnapshot: c.random.IntN(2) == 0}
 		size := 5
@@ -47,13 +53,19 @@ func TestSampleOfFiveMembersAndBrokenLinks(t *testing.T) {
 			size = 2 + c.random.IntN(4)
 			sample.cut = c.random.Perm(size)[:1+c.random.IntN(2)]
 		}
-		for range size {
-			// The first two states are those of a sound member. A disaster spares some.
-			sample.members = append(sample.members, states[max(c.random.IntN(2), c.random.IntN(3*len(states)/2)-len(states)/2)])
-		}
+		sample.members = c.drawMembers(size)
 		c.check(sample)
 	}
 	c.report()
+}
+
+func (c *checker) drawMembers(size int) (members []memberState) {
+	states := listMemberStates()
+	for range size {
+		// The first two states are those of a sound member. A disaster spares some.
+		members = append(members, states[max(c.random.IntN(2), c.random.IntN(3*len(states)/2)-len(states)/2)])
+	}
+	return members
 }
 
 type checker struct {
@@ -63,7 +75,7 @@ type checker struct {
 	seen   map[string]bool
 	flaws  map[string][]string // stories, by the flaw
 
-	combinations, plans, failures, healed, blocked int
+	combinations, plans, failures, changes, healed, blocked int
 }
 
 // newChecker has a fixed seed, unless ETCDRILL_COMBINATIONS gives one.
@@ -92,6 +104,10 @@ func (c *checker) tell(event string) func() {
 func (c *checker) report() {
 	c.t.Logf("%d combinations, %d worlds, %d plans, %d failed steps; %d worlds are healthy, and %d wait for a person",
 		c.combinations, len(c.seen), c.plans, c.failures, c.healed, c.blocked)
+	c.reportFlaws()
+}
+
+func (c *checker) reportFlaws() {
 	for _, flaw := range slices.Sorted(maps.Keys(c.flaws)) {
 		stories := c.flaws[flaw]
 		slices.SortStableFunc(stories, func(a, b string) int { return len(a) - len(b) })

@@ -42,7 +42,7 @@ func (p *Planner) StartMajority() (m Majority, err error) {
 		return m, err
 	}
 	if len(have) == 0 {
-		return m, lab.Failf("too few of the %d members can start with their data", voters)
+		return m, explainTooFew(candidates, voters)
 	}
 	for _, r := range candidates {
 		if r.Identity.IsKnown() && r.Identity.Cluster != have[0].Identity.Cluster {
@@ -74,6 +74,19 @@ func (p *Planner) StartMajority() (m Majority, err error) {
 	m.First = have.SortByLog()[:lab.Quorum(voters)].Names()
 	m.Found = candidates.DescribeEach()
 	return m, nil
+}
+
+// explainTooFew is no refusal if the members of which it is unknown whether they can start would complete a majority.
+func explainTooFew(members survey.Records, voters int) error {
+	able := members.Where((*survey.Record).CanStart)
+	doubtful := members.Where(func(r *survey.Record) bool {
+		return r.Stored.WAL && !r.HasLog() && !r.Log.Damaged && !r.Cause.IsDamage()
+	})
+	if len(able) == 0 || len(doubtful) == 0 || len(able)+len(doubtful) < lab.Quorum(voters) {
+		return lab.Failf("too few of the %d members can start with their data", voters)
+	}
+	return lab.Errorf("can't tell whether a majority can start, because the WAL of %s could not be read. Try to start etcd there. "+
+		"If that fails, `%s` with `member` continues with the data of one member", doubtful, lab.StepCommand("recover-quorum"))
 }
 
 // findMajority finds the members that can start, if they are more than half of the voters of one cluster. The voters are those of

@@ -52,6 +52,8 @@ func (p *Planner) Replace(out, in string, force bool) (Replace, error) {
 type Grow struct {
 	Was  state.Cluster
 	Join []string // nodes, in order
+	// Only is what is given up with the old data of these nodes.
+	Only []state.OnlyCopy `json:",omitempty"`
 }
 
 // Grow plans that nodes join until the cluster has a size. Without names, they are the first spare ones.
@@ -156,6 +158,11 @@ func (p *Planner) CheckOnlyCopies(was state.Cluster, leaving []string, staying s
 		}
 		p.note(o.Member, "%s", o)
 	}
+	for _, r := range p.Records.Named(leaving...) {
+		if r.Unread != nil && !r.Unread.Answered {
+			p.note(r.Name, "it can't be fenced. Once it has left the cluster, wipe its disk before you turn it on again")
+		}
+	}
 	return only, nil
 }
 
@@ -170,6 +177,13 @@ func (p *Planner) findOnlyCopies(leaving []string, staying string) (only []state
 			p.note(r.Name, "the host can't be reached, so its data can't be inspected: %s", r.Unread.Why)
 		case d.Has.Any() || d.Has.Unknown != "":
 			only = append(only, state.OnlyCopy{Member: r.Name, OnlyCopy: d.Has, Lacks: d.Lacks})
+		}
+	}
+	for i, o := range only {
+		if o.Any() {
+			if only[i].NoUndo, err = p.ExplainNoUndo([]string{o.Member}, false); err != nil {
+				return nil, err
+			}
 		}
 	}
 	return only, nil

@@ -158,7 +158,7 @@ func (p *Planner) checkVacant(was state.Cluster, r *survey.Record) error {
 		return nil
 	}
 
-	if p.Split.Separate && p.Split.SideOf(r.Name) == 0 {
+	if p.Split.Separate && p.Split.SideOf(r.Name) == 0 && p.FindRebuild(was.Cluster, r) == nil {
 		if original := p.Split.Sides[0]; original.HasQuorum() && original.Listed > len(original.Hosts) {
 			return refuseSplit(p.Split) // the cluster that would grow is the one that has left
 		}

@@ -55,6 +55,8 @@ type host struct {
 	volatile         bool // its files are deleted, and end with the process
 	diverged         bool // it follows a leader whose log only looks like its own
 	cut              bool // from all peers
+	expired          bool // its certificates, so that it serves nobody and hears no peer
+	full             bool // its disk, so that it can't start
 	fenced           bool // it has no settings, and is not meant to run
 }
 
@@ -62,6 +64,8 @@ type host struct {
 type world struct {
 	hosts    []host
 	snapshot disk // zero if the user has none
+	// showsAllHistories says that the databases show each difference, so that doctor sees it without a comparison of the logs.
+	showsAllHistories bool
 }
 
 func nameOf(i int) string { return "m" + string(rune('1'+i)) }
@@ -145,7 +149,7 @@ func (d disk) voters() []listing {
 func (w *world) hears(i, from int) bool {
 	h := &w.hosts[i]
 	sender := &w.hosts[from]
-	if !h.running || h.cluster != sender.cluster || i != from && (h.cut || sender.cut) {
+	if !h.running || h.expired || sender.expired || h.cluster != sender.cluster || i != from && (h.cut || sender.cut) {
 		return false
 	}
 	_, isListed := sender.find(h.member)

@@ -77,6 +77,7 @@ type combination struct {
 	members     []memberState
 	hasSnapshot bool
 	cut         []int // hosts without links
+	obstacle    obstacle
 }
 
 func (c combination) String() string {
@@ -84,7 +85,7 @@ func (c combination) String() string {
 	for _, m := range c.members {
 		states = append(states, strings.TrimSpace(fmt.Sprint(m.data, " ", m.process, " ", m.oddity)))
 	}
-	return fmt.Sprintf("%s; snapshot %t, cut %v", strings.Join(states, ", "), c.hasSnapshot, c.cut)
+	return fmt.Sprintf("%s; snapshot %t, cut %v %s", strings.Join(states, ", "), c.hasSnapshot, c.cut, c.obstacle)
 }
 
 // canOccur asks for a voter that has run, and for a host that the user can name.
@@ -154,6 +155,7 @@ func (c combination) build() *world {
 		h := m.build(i, list)
 		h.alarm = hasAlarm && h.cluster == 1 && h.committed() == "abc"
 		h.cut = slices.Contains(c.cut, i)
+		h.block(c.obstacle)
 		w.hosts = append(w.hosts, h)
 	}
 	if c.hasSnapshot {

@@ -5,6 +5,7 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"time"
 
 	"github.com/etcdrill/etcdrill/lab"
 	"github.com/etcdrill/etcdrill/lab/etcd"
@@ -14,6 +15,7 @@ import (
 	"github.com/etcdrill/etcdrill/lab/inspect/found"
 	"github.com/etcdrill/etcdrill/lab/inspect/health"
 	"github.com/etcdrill/etcdrill/lab/inspect/survey"
+	"github.com/etcdrill/etcdrill/lab/recovery/plan"
 	"github.com/etcdrill/etcdrill/lab/supervisor/supervisors"
 )
 
@@ -71,7 +73,7 @@ func (w *world) survey() *survey.Cluster {
 		one := w.hosts[indexOf(a.Name)].committed()
 		other := w.hosts[indexOf(b.Name)].committed()
 		// The reader compares only a few changes. Where the logs can tell, the model lets it miss some.
-		isMissed := a.HasLog() && b.HasLog() && (a.Name == "m3" || b.Name == "m3")
+		isMissed := !w.showsAllHistories && a.HasLog() && b.HasLog() && (a.Name == "m3" || b.Name == "m3")
 		isSeen := a.Stored.Revision > 0 && b.Stored.Revision > 0 && !isMissed
 		return isSeen && !strings.HasPrefix(one, other) && !strings.HasPrefix(other, one)
 	}
@@ -123,9 +125,12 @@ func (w *world) readMember(i int) *survey.Record {
 	if h.running {
 		w.readAnswer(r, i)
 	}
+	if h.full {
+		r.Cause.Kind = cause.DiskFull
+	}
 	switch {
 	case h.volatile:
-		r.Volatile.Why = "its database file was deleted"
+		r.Volatile = survey.Volatile{Why: "its database file was deleted", Fix: "Once that has worked, stop etcd yourself", Database: "/proc/db"}
 		w.compare(r, h)
 	case h.exists():
 		readFiles(r, h.disk)
@@ -152,7 +157,7 @@ func (w *world) readAnswer(r *survey.Record, i int) {
 	if h.alarm {
 		status.Alarms = []string{"CORRUPT"}
 	}
-	if h.isBlank() { // it answers only once it has had a leader
+	if h.isBlank() || h.expired { // a blank one answers only once it has had a leader
 		status = lab.Status{Name: r.Name}
 	}
 	r.PID = survey.SomePID
@@ -227,10 +232,17 @@ func (w *world) compare(r *survey.Record, h host) {
 	}
 }
 
-// diagnose gives the records to the real diagnosis, as those of units on hosts.
+// diagnose has the findings as people see them.
 func (w *world) diagnose(s *survey.Cluster) ([]found.Host, diagnosis.Diagnosis) {
-	all := &diagnosis.Survey{Access: diagnosis.ByHosts, Tests: map[string]health.Report{}}
+	all, d := w.examine(s)
+	return all.Hosts, plan.Advise(d)
+}
+
+// examine gives the records to the real diagnosis, as those of units on hosts.
+func (w *world) examine(s *survey.Cluster) (*diagnosis.Survey, diagnosis.Diagnosis) {
+	all := &diagnosis.Survey{Access: diagnosis.ByHosts, At: time.Unix(1, 0), Tests: map[string]health.Report{}}
 	leader, _ := lab.FindLeader(s.Look())
+	manager := supervisors.FindManager(found.Unit)
 	for _, r := range s.Records.Where(func(r *survey.Record) bool { return !r.Lost }) {
 		h := found.Host{Name: r.Name, Addresses: []string{addressOf(indexOf(r.Name))}, Problem: r.Problem, Reached: w.dial(indexOf(r.Name))}
 		if only := r.Differences[leader.Name].Has; only.Any() && !r.IsReachable() {
@@ -238,11 +250,15 @@ func (w *world) diagnose(s *survey.Cluster) ([]found.Host, diagnosis.Diagnosis) 
 		}
 		if r.Unread == nil {
 			h.Servers = []*found.Server{newServer(r, &s.Split)}
+			h.Servers[0].Manager = manager
+		}
+		if r.Unread == nil && w.hosts[indexOf(r.Name)].expired {
+			h.Certificates = []found.Certificate{{For: "certificate", Renew: "by hand", Until: time.Unix(0, 0)}}
 		}
 		all.Hosts = append(all.Hosts, h)
 		all.Tests[r.Name+":/data"] = testHealth(s)
 	}
-	return all.Hosts, all.Diagnose()
+	return all, all.Diagnose()
 }
 
 func newServer(r *survey.Record, split *survey.Split) *found.Server {
@@ -256,6 +272,9 @@ func newServer(r *survey.Record, split *survey.Split) *found.Server {
 	server.Assign(supervisors.All())
 	if split.SideOf(r.Name) >= 0 {
 		server.Split = split
+	}
+	if server.Split != nil && split.Separate { // the survey tests links only within one cluster
+		server.Links = nil
 	}
 	return server
 }

@@ -33,6 +33,8 @@ func parseStates(states string) (members []memberState) {
 			switch oddity(word) {
 			case "up":
 				m.process = running
+			case oddity(looping):
+				m.process = looping
 			case isLearner, isUnstarted, isRemoved, isVolatile, isUnreadable, isGone:
 				m.oddity = oddity(word)
 			default:

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"slices"
 
+	"github.com/etcdrill/etcdrill/lab"
 	"github.com/etcdrill/etcdrill/lab/address"
 	"github.com/etcdrill/etcdrill/lab/inspect/survey"
 	"github.com/etcdrill/etcdrill/lab/recovery/state"
@@ -49,6 +50,9 @@ func (p *Planner) RecoverQuorum(named []string) (Quorum, error) {
 		if err == nil {
 			majority.First, err = p.findConnected(p.Records.Named(majority.WithData()...), len(majority.First))
 			return Quorum{Majority: &majority}, err
+		}
+		if lab.VerdictOf(err) != lab.Fail { // It may be possible, so nothing harsher is planned.
+			return Quorum{}, err
 		}
 		p.Notes = append(p.Notes, Note{Text: "no majority of the members can be started: " + err.Error(), Routine: true})
 	}

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"slices"
 
+	"github.com/etcdrill/etcdrill/lab"
 	"github.com/etcdrill/etcdrill/lab/etcd/datadir"
 	"github.com/etcdrill/etcdrill/lab/inspect/diagnosis"
 	"github.com/etcdrill/etcdrill/lab/inspect/found"
@@ -104,6 +105,8 @@ type recovery struct {
 	*Planner
 	Incident
 	advice Advice
+	// undetermined is why a gentler remedy has failed, if that reason is no refusal. It rules out the options that replace all data.
+	undetermined error
 }
 
 // Recover offers the gentlest repair. Before that come newer copies of the data, which any other option that replaces all data gives up.
@@ -133,6 +136,8 @@ func (r *recovery) addCopies(options []Option, refusal error) ([]Option, error) 
 		switch {
 		case err == nil:
 			ofCopies = append(ofCopies, restoring...)
+		case isUndetermined(err) && slices.ContainsFunc(options, func(o Option) bool { return o.ReplacesAll }):
+			return nil, explainUndetermined(err)
 		case len(options) > 0:
 			options[0].Caveats = append(options[0].Caveats, "A copy can't be restored: "+err.Error())
 		case refusal == nil || refusal.Error() != err.Error():
@@ -182,12 +187,14 @@ func (r *recovery) findGentlest() ([]Option, error) {
 	if err != nil {
 		refusals = append(refusals, err)
 	}
+	r.noteUndetermined(err)
 	for kind := diagnosis.Start; kind <= diagnosis.Restore; kind++ {
 		for _, remedy := range r.remedies(kind) {
 			options, err := r.follow(remedy)
 			if err == nil && len(options) > 0 {
 				return options, nil
 			}
+			r.noteUndetermined(err)
 			if err != nil && !slices.ContainsFunc(refusals, func(known error) bool { return known.Error() == err.Error() }) {
 				refusals = append(refusals, err)
 			}
@@ -195,6 +202,15 @@ func (r *recovery) findGentlest() ([]Option, error) {
 	}
 	return nil, errors.Join(refusals...)
 }
+
+func (r *recovery) noteUndetermined(err error) {
+	if isUndetermined(err) {
+		r.undetermined = cmp.Or(r.undetermined, err)
+	}
+}
+
+// isUndetermined tells that a plan has failed without being refused, so that it may well be possible.
+func isUndetermined(err error) bool { return err != nil && lab.VerdictOf(err) != lab.Fail }
 
 func (r *recovery) remedies(kind diagnosis.RemedyKind) (remedies []diagnosis.Remedy) {
 	for _, f := range r.Findings {
@@ -241,7 +257,7 @@ func (r *recovery) try(request Request) Preview {
 // offer returns the option, unless it is refused or has nothing to do.
 func (r *recovery) offer(o Option) ([]Option, error) {
 	if o.ReplacesAll {
-		if err := cmp.Or(r.refuseUnread(), r.refuseReplacing(r.Records.Names()...)); err != nil {
+		if err := cmp.Or(r.refuseUnread(), r.refuseReplacing(r.Records.Names()...), r.undetermined); err != nil {
 			return nil, err
 		}
 	}

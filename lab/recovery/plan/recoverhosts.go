@@ -43,12 +43,12 @@ func (r *recovery) describeOwners() (text string) {
 func (r *recovery) refuseReplacing(members ...string) error {
 	var blocked []string
 	for _, f := range r.Findings {
-		if f.Urgency == diagnosis.Now && r.needsFix(f.Remedy) {
+		if f.Urgency == diagnosis.Now && f.Remedy.Kind != diagnosis.Stop && r.needsFix(f.Remedy) { // A plan stops members by itself.
 			blocked = append(blocked, f.Remedy.Member)
 		}
 	}
 	if hosts := r.Records.Named(members...).Named(blocked...); len(hosts) > 0 {
-		return lab.Failf("fix what is named above on %s first, and then run this command again", hosts)
+		return lab.Failf("fix what is wrong on %s first, and then run this command again", hosts)
 	}
 
 	for _, h := range r.Hosts {
@@ -63,11 +63,19 @@ func (r *recovery) refuseReplacing(members ...string) error {
 
 // refuseUnread refuses to replace data while a host that may have newer data can't be read.
 func (r *recovery) refuseUnread() error {
+	var unread []string
 	for _, h := range r.Hosts {
 		if h.Problem != "" || h.HasUnknownSettings() {
-			return fmt.Errorf("%s can't be read, and may have the newest data. Try again when it is back. "+
-				"If it is gone for good, leave it out of the hosts", h.Name)
+			unread = append(unread, h.Name)
 		}
+	}
+	switch {
+	case len(unread) == 1:
+		return fmt.Errorf("%s can't be read, and may have the newest data. Try again when it is back. "+
+			"If it is gone for good, leave it out of the hosts", unread[0])
+	case len(unread) > 1:
+		return fmt.Errorf("%s can't be read, and may have the newest data. Try again when they are back. "+
+			"Leave out any that is gone for good", lab.JoinAll(unread))
 	}
 	if lost := r.Records.Where(func(m *survey.Record) bool { return m.Lost }); len(lost) > 0 && len(r.Skipped) > 0 {
 		return fmt.Errorf("%s was not read because of ansible_connection=local, and may be member %s with the newest data. "+

@@ -95,6 +95,9 @@ func (r *recovery) rebuildFrom(named []string) ([]Option, error) {
 	}
 
 	corrected, err := r.salvagePart("the data of "+kept+" with the values in its WAL", []string{kept}, datadir.Place{})
+	if isUndetermined(err) {
+		return nil, explainUndetermined(err)
+	}
 	giveUp(corrected, describeCorrupt(kept)+", if its WAL no longer has them")
 	return prefer(corrected, err, options), nil
 }
@@ -113,7 +116,16 @@ func (r *recovery) addSalvage(options []Option, refusal error) ([]Option, error)
 	// The database of a member that is only behind may be the base for their WALs.
 	sources := slices.Concat(ahead, able.Where(func(m *survey.Record) bool { return covers(ahead.SortByLog()[0], m) }))
 	salvaged, err := r.salvagePart("the salvaged data of "+sources.String(), sources.Names(), datadir.Place{})
+	if isUndetermined(err) {
+		return nil, explainUndetermined(err)
+	}
 	return prefer(salvaged, err, options), nil
+}
+
+// explainUndetermined stands in for the options that lose more than one whose preview has failed.
+func explainUndetermined(err error) error {
+	return lab.Errorf("can't tell whether a plan that may keep more writes is possible: %w. Fix that, and try again. "+
+		"To do without these writes, use `%s` or `%s`", err, lab.StepCommand("recover-quorum"), lab.StepCommand("restore"))
 }
 
 // prefer puts options before others that lose more. If they are refused, the others say why.

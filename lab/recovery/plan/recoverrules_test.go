@@ -91,7 +91,7 @@ func TestAQuorumComesBackWithTheLeastLoss(t *testing.T) {
 		{"current, none, behind removed", "", "{Name:m3 Target:true"},
 		{"torn-db, none, torn-wal", "", "Salvage:{Why:no member can start"},
 		{"torn-db, none, unreadable", "m1", "Hosts:[m1 m2]"},
-		{"none, none, none", "", "`etcdrill recover` also looks for unmounted disks and other copies"},
+		{"none, none, none", "", "fail: no member has data in its data directory. `etcdrill recover` also looks for unmounted disks"},
 		{"current, current, foreign", "", "fail: split brain"},
 		{"current, current, foreign up", "m1", "fail: split brain"},
 		{"current, current, forced", "m3", "{Name:m1 Target:true"},
@@ -195,7 +195,7 @@ func TestRecoverReplacesNoDataBeforeTheHostsAreFixed(t *testing.T) {
 	} {
 		cluster := newRuleCluster(c.states).withSnapshot()
 		check(c.states, cluster.advise(), "offers "+c.offers)
-		check(c.states+", with a fault on a host", cluster.finding(blocked).advise(), "offers [] {Refusal:fail: fix what is named above on m3")
+		check(c.states+", with a fault on a host", cluster.finding(blocked).advise(), "offers [] {Refusal:fail: fix what is wrong on m3")
 	}
 
 	c := newRuleCluster("current, none, gone").finding(blocked)

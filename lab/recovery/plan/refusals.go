@@ -96,7 +96,21 @@ func (p *Planner) requireDown() error {
 	case p.MayBeSlow:
 		return errors.New("most members have a leader, so the cluster may only be slow. Try again")
 	}
-	return cmp.Or(p.refuseUnmovable(), p.Require(survey.Overlaps))
+	return cmp.Or(p.refuseUnmovable(), p.Require(survey.Overlaps), refuseChanged(p.Records))
+}
+
+// ErrChanged says that parts of a survey contradict each other. A new survey may have a plan.
+var ErrChanged = errors.New("the cluster has changed while it was being read")
+
+// refuseChanged notices a member whose log has new commits since it said that it had no leader. Beside that log, those
+// that were read earlier would look like outdated disks.
+func refuseChanged(members survey.Records) error {
+	for _, r := range members {
+		if said := r.Answer.Status; said.Up && said.Leader == "" && said.Index > 0 && r.Log.Commit > said.Index {
+			return fmt.Errorf("%w: %s had no leader, and has committed entries since. Try again", ErrChanged, r.Name)
+		}
+	}
+	return nil
 }
 
 // DescribeEnd says why a member doesn't answer. It requires survey.Files.

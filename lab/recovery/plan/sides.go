@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"errors"
 	"slices"
+	"strconv"
 	"strings"
 
 	"github.com/etcdrill/etcdrill/lab"
@@ -19,8 +20,11 @@ type Way struct {
 	Empty        bool     // no client has ever written to the others
 	Stop, Start  []string // come first, in this order
 	// Rebuild says that all are rebuilt from the member of Keep that is the newest once they have stopped. Otherwise
-	// the only other one is replaced.
-	Rebuild bool
+	// the only other one is replaced, or with Grow all others are added.
+	Rebuild, Grow bool
+	// LeftOut has the others if an earlier rebuild has left out all of them. Outlived says that they have nothing of their own.
+	LeftOut  []LeftOut
+	Outlived bool
 	// Members is the member list of the side that is kept.
 	Members []etcd.Listed
 }
@@ -36,10 +40,17 @@ func (w Way) Commands() (all []lab.Advice) {
 	if w.Rebuild {
 		return append(all, lab.Etcdrill("recover-quorum", "--member", strings.Join(w.Keep, ",")))
 	}
+	if w.Grow {
+		return append(all, lab.Etcdrill("member", "grow", strconv.Itoa(w.Size()), "--with", strings.Join(w.Others, ",")))
+	}
 	return append(all, lab.Etcdrill("member", "replace", w.Others[0], "--with", w.Others[0], "--force"))
 }
 
-// ListWays has a way to continue with each side, last with those that clearly have less. Only people know which data they need.
+// Size is the number of members after Grow.
+func (w Way) Size() int { return len(w.Members) + len(w.Others) }
+
+// ListWays has a way to continue with each side, last with those that clearly have less. Only people know which data they need,
+// unless the other sides are hosts that etcdrill has left out of a rebuild, and have nothing of their own.
 func (p *Planner) ListWays(split survey.Split) (ways []Way) {
 	var running []string
 	written := 0
@@ -57,15 +68,20 @@ func (p *Planner) ListWays(split survey.Split) (ways []Way) {
 			continue
 		}
 		way := Way{Keep: side.Hosts, Others: split.Others(i), Empty: written <= 1, Stop: running, Rebuild: true, Members: side.Members}
+		way.LeftOut, way.Outlived = p.findLeftOut(side, way.Others)
+		way.Grow = len(way.LeftOut) > 0 && p.canGrow(side)
 		listsOther := side.Listed > len(side.Hosts)
-		if side.HasQuorum() && len(way.Others) == 1 && listsOther && !p.needsRebuild(side) { // its clients need not wait
+		if way.Grow || side.HasQuorum() && len(way.Others) == 1 && listsOther && !p.needsRebuild(side) { // its clients need not wait
 			way.Stop = without(running, side.Hosts...)
 			way.Start = side.Stopped
 			way.Rebuild = false
 		}
-		if slices.ContainsFunc(split.Sides, side.HasLessThan) {
+		switch {
+		case way.Outlived:
+			return []Way{way}
+		case p.isLesser(side, split):
 			lesser = append(lesser, way)
-		} else {
+		default:
 			ways = append(ways, way)
 		}
 	}
@@ -79,14 +95,8 @@ func (p *Planner) needsRebuild(side survey.Side) bool {
 	outside := slices.DeleteFunc(slices.Clone(side.Members), func(m etcd.Listed) bool {
 		return slices.ContainsFunc(members, func(r *survey.Record) bool { return r.Member == m.HexID() })
 	})
-	if len(outside) != 1 || len(side.Members) != len(members)+1 || p.Require(survey.Outline, members.Named(side.Stopped...)...) != nil {
+	if len(outside) != 1 || len(side.Members) != len(members)+1 || !p.isSound(side) {
 		return true
-	}
-	for _, r := range members {
-		isSound := r.DataState() == survey.Sound || r.DataState() == survey.Diverged
-		if !isSound || len(r.Members) != len(side.Members) || len(r.Answer.Status.Alarms)+len(r.Outline.Alarms) > 0 {
-			return true
-		}
 	}
 	if side.Serves {
 		return p.mustStay(outside[0].HexID(), p.Records.Find(side.Newest))
@@ -98,6 +108,21 @@ func (p *Planner) needsRebuild(side survey.Side) bool {
 	return len(members) > lab.Quorum(len(side.Members)) && len(members.FindSurvivors()) < len(members)
 }
 
+// isSound tells that all hosts of a side have intact data, the same member list and no alarm.
+func (p *Planner) isSound(side survey.Side) bool {
+	members := p.Records.Named(side.Hosts...)
+	if p.Require(survey.Outline, members.Named(side.Stopped...)...) != nil {
+		return false
+	}
+	for _, r := range members {
+		isIntact := r.DataState() == survey.Sound || r.DataState() == survey.Diverged
+		if !isIntact || len(r.Members) != len(side.Members) || len(r.Answer.Status.Alarms)+len(r.Outline.Alarms) > 0 {
+			return false
+		}
+	}
+	return true
+}
+
 // Side is the plan to continue with the data of one side. How the others rejoin can't be decided while several clusters run. So it
 // says what that later decision may give up.
 type Side struct {
@@ -107,6 +132,12 @@ type Side struct {
 	Corrupt bool     // the side has that alarm
 	// Nodes are all nodes, with the targets of a rebuild.
 	Nodes []state.Node
+
+	// Own counts the writes that only the others have. It is nil if they have none, or if they can't be counted.
+	Own *survey.WriteCount
+	// Serving are those of the others that still take writes.
+	Serving []string
+	NoUndo  string // see ExplainNoUndo
 }
 
 // ErrNoSide says that the members whose data should be kept are no side.
@@ -126,12 +157,47 @@ func (p *Planner) KeepSide(keep []string) (Side, error) {
 
 	d := Side{Way: ways[at]}
 	d.Empty = d.Empty && !slices.ContainsFunc(p.Records.Named(d.Others...), p.mayHaveWrites)
-	if !d.Rebuild {
-		_, err := p.findConnected(p.Records.Named(d.Keep...), len(d.Keep))
-		return d, cmp.Or(err, checkRejoin(d.Members, p.Records.Find(d.Others[0])))
+	if d.Rebuild {
+		d, err = p.rebuildSide(d)
+	} else {
+		_, err = p.findConnected(p.Records.Named(d.Keep...), len(d.Keep))
+		err = cmp.Or(err, checkRejoin(d.Members, p.Records.Find(d.Others[0])))
 	}
-	return p.rebuildSide(d)
+	if err != nil {
+		return d, err
+	}
+	return p.weighOthers(d, split)
 }
+
+// WeighSides is for a side that is kept by a salvage of its files. It says only what the other sides have.
+func (p *Planner) WeighSides(keep []string) (Side, error) {
+	split, err := p.FindHistories()
+	if err != nil {
+		return Side{}, err
+	}
+	at := slices.IndexFunc(split.Sides, func(s survey.Side) bool { return slices.Equal(s.Hosts, keep) })
+	if at < 0 {
+		return Side{}, ErrNoSide
+	}
+	return p.weighOthers(Side{Way: Way{Keep: keep, Others: split.Others(at)}}, split)
+}
+
+// weighOthers adds what people must know of the sides that a plan gives up.
+func (p *Planner) weighOthers(d Side, split survey.Split) (_ Side, err error) {
+	var discarded []string
+	if d.GivesUpOthers() {
+		discarded = d.Others
+		d.Serving = p.Records.Named(discarded...).Where(func(r *survey.Record) bool { return r.Answer.Serves() }).Names()
+		if d.Own, err = p.CountOwnWrites(split, split.SideOf(d.Keep[0])); err != nil {
+			return d, err
+		}
+	}
+	d.NoUndo, err = p.ExplainNoUndo(discarded, d.V2)
+	return d, err
+}
+
+// GivesUpOthers is false if the others are proved to have no writes of their own.
+func (w Way) GivesUpOthers() bool { return !w.Empty && !w.Outlived }
 
 // mayHaveWrites is false only if the whole log of a member proves that clients have stored nothing there.
 func (p *Planner) mayHaveWrites(r *survey.Record) bool {
@@ -177,7 +243,7 @@ func (p *Planner) rebuildSide(d Side) (Side, error) {
 
 // ListLosses lists what the plan gives up.
 func (d Side) ListLosses() (losses []string) {
-	if !d.Empty {
+	if d.GivesUpOthers() {
 		losses = append(losses, "the writes that are only on "+join(d.Others))
 	}
 	if len(d.Unread) > 0 {

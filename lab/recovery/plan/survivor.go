@@ -33,6 +33,8 @@ type Survivor struct {
 
 	Corrupt      bool `json:",omitempty"` // its database has that alarm
 	BeginsBackup bool `json:",omitempty"` // see backup.BeginLate
+
+	NoUndo string `json:"-"` // see ExplainNoUndo
 }
 
 // GivenUp names the members that have, or may have, writes that the survivor lacks.
@@ -132,7 +134,7 @@ const noData = "no member has its data any more"
 
 func (e noDataError) Error() string { return e.Unwrap().Error() }
 
-// Unwrap doesn't say noData, because an operation has read only the directories in the members' settings.
+// Unwrap makes it a refusal. It doesn't call the data gone, because an operation reads only the members' data directories.
 func (noDataError) Unwrap() error {
 	return lab.Failf("no member has data in its data directory. `%s` also looks for unmounted disks and other copies of the data. "+
 		"If there are none, restore a snapshot or a backup: `%s` shows the backups", lab.Etcdrill("recover"), lab.Etcdrill("backup", "list"))
@@ -169,6 +171,9 @@ func (p *Planner) newSurvivor(order survey.Records, named []string) (*Survivor, 
 	d.Corrupt = kept.HasCorruptAlarm()
 	for _, lost := range all.FindLost(kept) {
 		d.Only = append(d.Only, state.OnlyCopy{Member: lost.Member, OnlyCopy: lost.OnlyCopy})
+	}
+	if d.NoUndo, err = p.ExplainNoUndo(d.GivenUp(), d.V2); err != nil {
+		return nil, err
 	}
 	for _, entry := range kept.Log.Tail {
 		d.Tail = append(d.Tail, fmt.Sprintf("keep entry %d, which may not have been acknowledged to a client: %s", entry.Index, entry.What))

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"fmt"
 	"slices"
 	"strings"
 	"time"
@@ -141,7 +142,7 @@ func explainNoQuorum(ctx context.Context, e *lab.Env, names []string, cause erro
 		}
 	}
 	if len(found) == 0 {
-		found = []string{"all members are running and can reach each other, so check their certificates and logs"}
+		return fmt.Errorf("%w: all members are running and can reach each other, so check their certificates and logs", cause)
 	}
 	return lab.Errorf("%w: %s. If these members can't be fixed, `%s` with `member` continues with the data of one member",
 		cause, strings.Join(found, "; "), lab.StepCommand("recover-quorum"))

@@ -3,6 +3,7 @@ package quorum
 
 import (
 	"context"
+	"errors"
 	"fmt"
 
 	"github.com/etcdrill/etcdrill/lab"
@@ -41,7 +42,12 @@ func (q *RecoverQuorum) Decide(ctx context.Context, e *lab.Env, reader *survey.R
 	if err != nil {
 		return err
 	}
-	d, err := decide.With(ctx, reader, func(p *plan.Planner) (plan.Quorum, error) { return p.RecoverQuorum(named) })
+	choose := func(p *plan.Planner) (plan.Quorum, error) { return p.RecoverQuorum(named) }
+	d, err := decide.With(ctx, reader, choose)
+	if errors.Is(err, plan.ErrChanged) {
+		reader = survey.New(e)
+		d, err = decide.With(ctx, reader, choose)
+	}
 	if err != nil {
 		return err
 	}

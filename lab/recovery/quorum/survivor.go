@@ -55,6 +55,7 @@ func (s *SaveSurvivor) Steps(e *lab.Env) ([]operation.Step, error) {
 		Name:      "save the data of " + m.Name,
 		Details:   slices.Concat(d.Found, d.Tail),
 		GivesUp:   d.DescribeLoss(),
+		NoUndo:    d.NoUndo,
 		Limit:     limit,
 		IsScratch: true,
 		Before: func(ctx context.Context, e *lab.Env) error {

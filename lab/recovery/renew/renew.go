@@ -87,12 +87,7 @@ type Renewal struct {
 
 // Decide finds the key of each certificate's CA.
 func (c *Certificates) Decide(ctx context.Context, e *lab.Env, _ *survey.Reader) error {
-	type signer struct {
-		File
-		cert *x509.Certificate
-		key  string
-	}
-	var signers []signer
+	var cas []authority
 	for _, ca := range c.CAs {
 		m, cert, err := readCertificate(ctx, e, ca)
 		if err != nil {
@@ -102,36 +97,31 @@ func (c *Certificates) Decide(ctx context.Context, e *lab.Env, _ *survey.Reader)
 		if err != nil {
 			return err
 		}
-		if key != "" && cert.NotAfter.After(time.Now()) {
-			signers = append(signers, signer{ca, cert, key})
-		}
+		cas = append(cas, authority{File: ca, cert: cert, key: key})
 	}
 	c.Decided = Plan{Token: state.NewToken()}
-	var missing []string
+	var missing unsigned
 	for _, f := range c.Files {
 		_, cert, err := readCertificate(ctx, e, f)
 		if err != nil {
 			return err
 		}
-		fits := func(s signer) bool { return cert.CheckSignatureFrom(s.cert) == nil }
+		fits := func(a authority) bool { return cert.CheckSignatureFrom(a.cert) == nil }
 		if ca := c.findCorrection(f).CA; ca != (File{}) {
 			_, trusted, err := readCertificate(ctx, e, ca)
 			if err != nil {
 				return err
 			}
-			fits = func(s signer) bool { return s.cert.Equal(trusted) }
+			fits = func(a authority) bool { return a.cert.Equal(trusted) }
 		}
-		if at := slices.IndexFunc(signers, fits); at >= 0 {
-			c.Decided.Renewals = append(c.Decided.Renewals, Renewal{f, cert.NotAfter, signers[at].File, signers[at].key})
+		fitting := slices.DeleteFunc(slices.Clone(cas), func(a authority) bool { return !a.isValid() || !fits(a) })
+		if at := slices.IndexFunc(fitting, func(a authority) bool { return a.key != "" }); at >= 0 {
+			c.Decided.Renewals = append(c.Decided.Renewals, Renewal{f, cert.NotAfter, fitting[at].File, fitting[at].key})
 		} else {
-			missing = append(missing, f.Path+" on "+f.Node)
+			missing.add(f, fitting)
 		}
 	}
-	if len(missing) > 0 {
-		return lab.Failf("no host has the key of a valid CA for %s. The CA key must be in the same directory as the CA certificate on one host, such as ca.key or ca-key.pem",
-			lab.JoinFirst(missing, 3))
-	}
-	return nil
+	return missing.refuse()
 }
 
 // Steps has one step for each node.

@@ -45,8 +45,13 @@ func TestRenewCertificates(t *testing.T) {
 		return op, operation.Run(t.Context(), b.Env, renew.Name, op, o)
 	}
 
-	if _, err := run(operation.Options{}); err == nil || !strings.Contains(err.Error(), "no host has the key") {
+	copyKey := "Copy the CA key to " + filepath.Join(dir, "ca.key") + " on m1"
+	if _, err := run(operation.Options{}); err == nil || !strings.Contains(err.Error(), copyKey) {
 		t.Fatalf("without the key of the CA: %v", err)
+	}
+	err = (&renew.Certificates{Files: files}).Decide(t.Context(), b.Env, nil)
+	if err == nil || !strings.Contains(err.Error(), "no host has a valid CA") {
+		t.Fatalf("without a CA, no key would help: %v", err)
 	}
 	save("ca.key", string(authority.Key))
 	testenv.Must(t, lab.Until(t.Context(), "the next second, so that a new certificate ends later", func(context.Context) error {

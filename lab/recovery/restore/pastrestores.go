@@ -95,7 +95,7 @@ func ListRestores(c *lab.Cluster) ([]*Restore, error) {
 	}
 	var out []*Restore
 	for _, s := range all {
-		r, err := readRestore(s.Name, s.Plan)
+		r, err := ReadRestore(s.Name, s.Plan)
 		if err != nil {
 			return nil, fmt.Errorf("operation %s: %w", s.ID, err)
 		}
@@ -106,8 +106,8 @@ func ListRestores(c *lab.Cluster) ([]*Restore, error) {
 	return out, nil
 }
 
-// readRestore reads the restore in the plan of an operation. It is nil if the operation has none.
-func readRestore(name string, plan []byte) (*Restore, error) {
+// ReadRestore reads the restore in the plan of an operation. It is nil if the operation has none.
+func ReadRestore(name string, plan []byte) (*Restore, error) {
 	switch name {
 	case "restore":
 		var r Restore

@@ -31,7 +31,7 @@ func Precheck(ctx context.Context, e *lab.Env, reader *survey.Reader, member str
 	r.Decided.Nodes = nodes
 	r.Decided.Size = outline.Size
 	err := errors.Join(checkTargets(ctx, e, reader.Records, nodes), r.checkContainers(e), checkOwnLogin(e, outline.Users),
-		r.CheckRoom(ctx, e, reader.Records), r.checkLastStarts(ctx, e))
+		r.CheckRoom(ctx, e, reader.Records), r.checkLastStarts(ctx, e, reader))
 	if err != nil {
 		return err
 	}

@@ -34,7 +34,7 @@ import (
 // The restore can be rolled back until the new cluster is verified. Once a member has started,
 // clients may have written to it, so a rollback needs a confirmation and keeps that data.
 type Restore struct {
-	File     string    `need:"yes" input:"snapshot" doc:"name or label of a snapshot, latest, or the path of a file"`
+	File     string    `need:"yes" input:"snapshot" doc:"name or label of a snapshot, latest, or the path of a file; with from, also that of a data directory"`
 	Store    string    `doc:"store: DIRECTORY, ssh://HOST/PATH or s3://BUCKET/PREFIX?endpoint=URL (default: the cluster's own store)"`
 	Identity string    `input:"path" doc:"file with age secret keys, for an encrypted snapshot"`
 	From     string    `doc:"node that has the file (default: this machine)"`
@@ -53,7 +53,7 @@ type Restore struct {
 	ResetPassword bool `json:",omitempty" yaml:"reset-password" doc:"give the user (default: root) a new password, from password-file or a prompt; authentication stays on"`
 
 	Until   string `json:",omitempty" doc:"go to this revision or time, by replaying the members' WALs; without a file, from their own data"`
-	Inexact bool   `json:",omitempty" doc:"with until: restore even if the state at that moment can't be proved exact"`
+	Inexact bool   `json:",omitempty" doc:"with until or a data directory: restore even if the result can't be proved exact"`
 	// Source is set where the arguments don't tell it, see source.
 	Source Source `yaml:"-" json:",omitempty"`
 	// Salvage is how journals of 82ffc7a say that Source is salvage.
@@ -85,6 +85,8 @@ type Restore struct {
 	isFirstRun bool
 	// isUndoLossless is true once it is known that no client has written to the restored data.
 	isUndoLossless bool
+	// noUndo is operation.Step.NoUndo.
+	noUndo string
 	// summary is that of a survivor's snapshot, once it has been read.
 	summary *datadir.Summary
 	// account is that of a snapshot that is made from the members' files.
@@ -127,8 +129,8 @@ type Plan struct {
 }
 
 func (r *Restore) Valid() error {
-	if r.From != "" && !filepath.IsLocal(r.File) && !r.isMemberFile() {
-		return lab.KeyErrorf("{file}: %q: expected a path under etcdrill's directory on %s", r.File, r.From)
+	if r.From != "" && !filepath.IsLocal(r.File) && !path.IsAbs(r.File) {
+		return lab.KeyErrorf("{file}: %q: expected an absolute path, or one under etcdrill's directory on %s", r.File, r.From)
 	}
 	if strings.ContainsFunc(r.Token, func(c rune) bool {
 		return !(c >= 'a' && c <= 'z' || c >= 'A' && c <= 'Z' || c >= '0' && c <= '9' || c == '-' || c == '_')
@@ -155,6 +157,9 @@ func (r *Restore) Decide(ctx context.Context, e *lab.Env, reader *survey.Reader)
 		return err
 	}
 	if err := decide.RefuseMoved(ctx, reader); err != nil {
+		return err
+	}
+	if err := r.findDataDir(ctx, e); err != nil {
 		return err
 	}
 	d := &r.Decided
@@ -186,7 +191,7 @@ func (r *Restore) Decide(ctx context.Context, e *lab.Env, reader *survey.Reader)
 			return err
 		}
 	}
-	if err := errors.Join(r.checkContainers(e), r.checkLastStarts(ctx, e)); err != nil {
+	if err := errors.Join(r.checkContainers(e), r.checkLastStarts(ctx, e, reader)); err != nil {
 		return err
 	}
 	if err := r.checkTools(ctx, e, look, content); err != nil {
@@ -198,7 +203,7 @@ func (r *Restore) Decide(ctx context.Context, e *lab.Env, reader *survey.Reader)
 	if err := r.decideContinuation(ctx, e, reader, content); err != nil {
 		return errors.Join(r.refusal, err)
 	}
-	return nil
+	return r.decideUndo(ctx, reader)
 }
 
 // decideNodes has the planner decide what becomes of the old cluster.

@@ -19,7 +19,7 @@ import (
 //
 // The voting members of the backup vote again, and members that were added later are
 // fenced. Each host gets the configuration of the backup, with the member ids and the
-// token of the new cluster. Learners join when the voting members serve.
+// token of the new cluster. Learners join when the voting members serve, unless they vote by now.
 //
 // Before the restore is final, the new cluster is compared with the backup, key by key
 // and setting by setting.
@@ -93,15 +93,16 @@ func (r *BackupRestore) Decide(ctx context.Context, e *lab.Env, reader *survey.R
 	if err != nil {
 		return err
 	}
+	voters, learners := sortMembers(then, now)
 	hosts := r.On
 	switch {
 	case len(hosts) > 0:
 	case isEmpty(e):
 		hosts = e.Names()[:len(e.Nodes)]
-	case len(e.Nodes) == 1 && slices.Equal(then.Members(backup.Voter), []string{"localhost"}): // It may go by its container now.
+	case len(e.Nodes) == 1 && slices.Equal(voters, []string{"localhost"}): // It may go by its container now.
 		hosts = e.Names()[:1]
 	default:
-		hosts = then.Members(backup.Voter)
+		hosts = voters
 	}
 	if err := r.checkReachable(e, now, hosts); err != nil {
 		return err
@@ -109,6 +110,11 @@ func (r *BackupRestore) Decide(ctx context.Context, e *lab.Env, reader *survey.R
 	r.Restore = Restore{File: r.Name, Store: r.Store, Identity: r.Identity, Hosts: hosts, Force: true, Foreign: true, Discard: r.Drop, Repair: r.Clear, LoseSecrets: r.NoKey,
 		User: r.Login, PasswordFile: r.LoginFile, Files: map[string][]File{}, Settings: map[string][]File{}}
 	r.index, r.ReadFile = then, r.readFile
+	for _, name := range then.Members(backup.Learner) {
+		if len(r.On) == 0 && slices.Contains(voters, name) {
+			r.remark(e, "%s is a learner in the backup, but it votes now, so it stays a voter", name)
+		}
+	}
 	if err := r.planRebuild(ctx, e, found); err != nil {
 		return err
 	}
@@ -119,9 +125,24 @@ func (r *BackupRestore) Decide(ctx context.Context, e *lab.Env, reader *survey.R
 		if err := r.planHosts(e, then, now); err != nil {
 			return err
 		}
-		r.Learners = then.Members(backup.Learner)
+		r.Learners = learners
 	}
 	return r.Restore.Decide(ctx, e, reader)
+}
+
+// sortMembers names the members of a backup by the roles that they get. No restore takes the vote from a member: it was promoted
+// since, or an earlier etcdrill has taken the other side of a split brain for learners.
+func sortMembers(then, now *backup.Backup) (voters, learners []string) {
+	votesNow := now.Members(backup.Voter)
+	for _, h := range then.Hosts {
+		switch {
+		case h.Role == backup.Voter, h.Role == backup.Learner && slices.Contains(votesNow, h.Name):
+			voters = append(voters, h.Name)
+		case h.Role == backup.Learner:
+			learners = append(learners, h.Name)
+		}
+	}
+	return voters, learners
 }
 
 // findMovedSince finds the members whose addresses in a backup are those of no member now.

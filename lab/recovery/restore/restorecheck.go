@@ -56,12 +56,12 @@ func checkTargets(ctx context.Context, e *lab.Env, records survey.Records, nodes
 
 // checkLastStarts refuses a member that would fail to start as it did the last time. If that can't be told, it only warns, because
 // nothing but a start would show that the cause is gone.
-func (r *Restore) checkLastStarts(ctx context.Context, e *lab.Env) error {
+func (r *Restore) checkLastStarts(ctx context.Context, e *lab.Env, reader *survey.Reader) error {
 	targets := r.targets(e)
 	obstacles := make([]found.Obstacle, len(targets))
 	unread := make([]error, len(targets))
 	_ = lab.Each(targets, func(i int, m *lab.Node) error {
-		obstacles[i], unread[i] = nextstart.FindObstacle(ctx, m)
+		obstacles[i], unread[i] = nextstart.FindObstacle(ctx, reader, m)
 		return nil
 	})
 	for i, m := range targets {

@@ -76,6 +76,7 @@ func (r *Restore) Steps(e *lab.Env) ([]operation.Step, error) {
 		{
 			Name:    "replace the data of " + control.JoinNames(all) + " (the old data is kept)",
 			GivesUp: r.describeLoss(),
+			NoUndo:  r.noUndo,
 			Before:  operation.Chain(stopped, r.verifyAt(swapping, r.verifyNoNewWrites)),
 			Do:      operation.Chain(r.beginReplacement, operation.ForEach(all, r.swapData)),
 			// From here on, a host that boots starts the restored cluster.

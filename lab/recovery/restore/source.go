@@ -53,7 +53,7 @@ func (r *Restore) withSnapshot(ctx context.Context, e *lab.Env, do func(file str
 	switch {
 	case !r.isSalvaged():
 		return r.withFile(ctx, e, do)
-	case r.File == "":
+	case r.File == "", r.isDataDir():
 		return r.withSalvaged(ctx, e, "", do)
 	}
 	return r.withFile(ctx, e, func(file string) error { return r.withSalvaged(ctx, e, file, do) })

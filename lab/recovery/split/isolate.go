@@ -9,6 +9,7 @@ import (
 	"github.com/etcdrill/etcdrill/lab/inspect/survey"
 	"github.com/etcdrill/etcdrill/lab/operation"
 	"github.com/etcdrill/etcdrill/lab/recovery/internal/control"
+	"github.com/etcdrill/etcdrill/lab/recovery/plan"
 )
 
 // IsolatePart is the name of Isolate in journals.
@@ -19,6 +20,8 @@ type Isolate struct {
 	Stop, Start []string
 	// Empty are members whose data the confirmed plan takes to be empty. That is counted again once they have stopped.
 	Empty []string `json:",omitempty"`
+	// Outlived are members that it takes to have nothing of their own. That too is proved again.
+	Outlived []plan.LeftOut `json:",omitempty"`
 }
 
 // Decide has nothing to decide.
@@ -48,6 +51,15 @@ func (i *Isolate) Steps(e *lab.Env) ([]operation.Step, error) {
 		steps = append(steps, operation.Step{
 			Name:   "verify that no client has written to " + control.JoinNames(empty),
 			Verify: func(ctx context.Context, _ *lab.Env) error { return verifyEmpty(ctx, empty) },
+		})
+	}
+	for _, left := range i.Outlived {
+		steps = append(steps, operation.Step{
+			Name:  "verify that " + left.Host + " has no writes of its own",
+			Limit: control.LargeDataLimit,
+			Verify: func(ctx context.Context, e *lab.Env) error {
+				return left.Rebuild.VerifyOutlived(ctx, e.Cluster, left.Host)
+			},
 		})
 	}
 	if len(started) > 0 {

@@ -41,11 +41,17 @@ func (k *KeepSide) ListSteps() []string { return k.steps }
 
 // Operation names the operation that lets the other members rejoin.
 func (k *KeepSide) Operation() string {
-	if k.side.Rebuild {
+	switch {
+	case k.side.Rebuild:
 		return "recover-quorum"
+	case k.side.Grow:
+		return "grow"
 	}
 	return "replace"
 }
+
+// Decided is the last plan.
+func (k *KeepSide) Decided() plan.Side { return k.side }
 
 // Plan implements gate.Change.
 func (k *KeepSide) Plan(ctx context.Context, e *lab.Env) (gate.Plan, error) {
@@ -60,6 +66,9 @@ func (k *KeepSide) PlanOn(ctx context.Context, reader *survey.Reader) (offered g
 		err = &gate.OutdatedError{}
 	}
 	last := "replace " + strings.Join(k.side.Others, ", ") + " on its own host"
+	if k.side.Grow {
+		last = "set the old data of " + strings.Join(k.side.Others, ", ") + " aside, and add each host to the cluster"
+	}
 	if err == nil && k.side.Rebuild {
 		last = "rebuild all members from the newest data of " + strings.Join(k.Keep, ", ")
 		err = restore.Precheck(ctx, e, reader, k.Keep[0], k.side.Nodes) // the members of a side have the same users and keys
@@ -75,6 +84,8 @@ func (k *KeepSide) PlanOn(ctx context.Context, reader *survey.Reader) (offered g
 	k.isolate = Isolate{Stop: k.side.Stop, Start: k.side.Start}
 	if k.side.Empty {
 		k.isolate.Empty = k.side.Others
+	} else if k.side.Outlived {
+		k.isolate.Outlived = k.side.LeftOut
 	}
 	isolating := &operation.Change{Name: k.Operation(), New: func() operation.Operation { return &k.isolate }}
 	offered, err = isolating.PlanOn(ctx, reader)
@@ -90,7 +101,18 @@ func (k *KeepSide) PlanOn(ctx context.Context, reader *survey.Reader) (offered g
 	k.steps = append(k.steps, last)
 	offered.Steps = append(offered.Steps, last)
 	offered.Loss.Writes = k.side.ListLosses()
+	offered.Loss.Count = countLoss(k.side)
+	if k.side.NoUndo != "" {
+		offered.NoUndo = []string{k.side.NoUndo}
+	}
 	return offered, err
+}
+
+func countLoss(side plan.Side) *gate.Count {
+	if side.Own == nil {
+		return nil
+	}
+	return &gate.Count{Writes: side.Own.Writes, Text: side.Own.String()}
 }
 
 // checkHolds is for the members that the second part will restart, whose steps are not known yet.
@@ -146,6 +168,13 @@ func (k *KeepSide) rejoin(ctx context.Context, permit gate.Permit) error {
 
 	options := operation.Options{Backup: k.Backup(k.Operation()), ListsBackup: true}
 	options.Numbering = operation.Numbering{Before: k.isolating, Folded: true}
+	if k.side.Grow {
+		grow := &members.Grow{To: k.side.Size(), With: k.side.Others}
+		if k.side.GivesUpOthers() {
+			grow.Discarded = k.side.Others
+		}
+		return operation.RunPart(ctx, permit, k.Operation(), grow, options)
+	}
 	if !k.side.Rebuild {
 		other := lab.Selector{Text: k.side.Others[0]}
 		options.Planned = func(string, []operation.Step) error { return nil } // it gives up only that member's data

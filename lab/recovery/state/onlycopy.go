@@ -14,6 +14,10 @@ type OnlyCopy struct {
 	datadir.OnlyCopy
 	Lacks datadir.OnlyCopy `json:"-"` // what the others have that it never had, as far as is known
 	Kept  bool             `json:"-"` // it is about data that an operation has kept
+	// Discarded says that people have chosen to give up that data, whatever is known of it.
+	Discarded bool `json:",omitempty"`
+	// NoUndo says why that data can't be restored later. It is empty if it can.
+	NoUndo string `json:"-"`
 }
 
 // String describes it in a sentence without an end.

@@ -91,7 +91,7 @@ func judge(result *found.Trial, log string, s *found.Server) {
 		result.Started = true
 	case failure.Kind == cause.DatabaseDamaged, failure.IsDamage() && sameRelease:
 		result.Cause = failure
-	case failure.IsFound() && failure == s.Cause:
+	case failure.Line != "" && failure.Line == s.Cause.Line:
 		result.Cause = cause.Cause{Kind: cause.Unusable, Line: failure.Line}
 	default:
 		result.Problem = fmt.Sprintf("etcd %s fails on it too, perhaps for another reason: %s", result.Release, failure.Line)

@@ -113,7 +113,7 @@ func TestAHoldEndsOnlyOnceTheKubeletHasSeenIt(t *testing.T) {
 		rules.Check("a Pod that runs needs no release", n.do((*pod).Release), "ok")
 		rules.Check("a rollout also ends an earlier hold", node().held().withSet("status: {updateRevision: b}").ask(hold), "rollout")
 
-		n = node().withoutTool().withEtcd("imagePullPolicy: Always").withStatus("imageID: new")
+		n = node().withoutTool().withEtcd("imagePullPolicy: Always").withStatus("imageID: etcd@" + newDigest)
 		rules.Check("the tool container proves the pull", n.do(func(p *pod, ctx context.Context) error {
 			_, err := p.Inspect(ctx)
 			return errors.Join(err, p.Hold(ctx))

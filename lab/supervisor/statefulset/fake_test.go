@@ -16,9 +16,11 @@ import (
 
 	apps "k8s.io/api/apps/v1"
 	core "k8s.io/api/core/v1"
+	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	meta "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/streaming/pkg/httpstream/wsstream"
 
+	"github.com/etcdrill/etcdrill/drivers/local/labtest"
 	"github.com/etcdrill/etcdrill/fixtures/testenv"
 	"github.com/etcdrill/etcdrill/lab/kube/kubeapi"
 	"github.com/etcdrill/etcdrill/lab/supervisor"
@@ -39,6 +41,8 @@ type fakeNode struct {
 	start   func(core.Container) core.ContainerState // of an ephemeral container
 	deleted bool
 
+	pulledID string // the imageID of ephemeral containers
+
 	isReadOnly bool // any change fails the test
 	isSlow     bool // the kubelet acts only after the Pod has been read twice
 	lag        int  // the reads until then
@@ -51,7 +55,7 @@ func waitingFor(reason string) core.ContainerState {
 }
 
 func newFakeNode(t *testing.T) *fakeNode {
-	f := &fakeNode{t: t, dataDir: t.TempDir() + "/data", objects: map[string]any{}}
+	f := &fakeNode{t: t, dataDir: t.TempDir() + "/data", objects: map[string]any{}, pulledID: "etcd@" + newDigest}
 	f.admit = func(*core.Container) bool { return true }
 	f.start = func(core.Container) core.ContainerState { return isUp() }
 
@@ -93,7 +97,10 @@ func (f *fakeNode) change(do func()) {
 	do()
 }
 
-func (f *fakeNode) etcd() *core.Container         { return &f.pod.Spec.Containers[0] }
+func (f *fakeNode) etcd() *core.Container {
+	return &f.pod.Spec.Containers[slices.IndexFunc(f.pod.Spec.Containers, func(c core.Container) bool { return c.Name == "etcd" })]
+}
+
 func (f *fakeNode) status() *core.ContainerStatus { return &f.pod.Status.ContainerStatuses[0] }
 
 func (f *fakeNode) runs() (runs bool) {
@@ -162,22 +169,47 @@ func (f *fakeNode) serveRead(w http.ResponseWriter, r *http.Request) {
 }
 
 func (f *fakeNode) serveChange(w http.ResponseWriter, r *http.Request) {
-	var asked core.Pod
-	_ = json.NewDecoder(r.Body).Decode(&asked)
-	switch added := asked.Spec.EphemeralContainers; {
-	case r.Method == http.MethodDelete:
+	var answer core.Pod
+	var refusal *apierrors.StatusError
+	switch r.Method {
+	case http.MethodDelete:
 		f.deleted = true
 		f.setImage("etcd:3")
-	case len(added) > 0 && f.admit((*core.Container)(&added[0].EphemeralContainerCommon)):
-		status := core.ContainerStatus{Name: added[0].Name, ImageID: "new", State: f.start(core.Container(added[0].EphemeralContainerCommon))}
-		f.pod.Spec.EphemeralContainers = append(f.pod.Spec.EphemeralContainers, added[0])
-		f.pod.Status.EphemeralContainerStatuses = append(f.pod.Status.EphemeralContainerStatuses, status)
-	case len(added) > 0 || !f.admit(&asked.Spec.Containers[0]):
-		w.WriteHeader(http.StatusBadRequest)
-	case !r.URL.Query().Has("dryRun"):
-		f.setImage(asked.Spec.Containers[0].Image)
+	case http.MethodPatch:
+		answer, refusal = f.patch(r)
+	default:
+		_ = json.NewDecoder(r.Body).Decode(&answer)
+		refusal = f.admitAll(answer.Spec.Containers)
 	}
-	_ = json.NewEncoder(w).Encode(asked)
+
+	w.Header().Set("Content-Type", "application/json")
+	if refusal != nil {
+		refusal.ErrStatus.TypeMeta = meta.TypeMeta{APIVersion: "v1", Kind: "Status"}
+		w.WriteHeader(int(refusal.ErrStatus.Code))
+		_ = json.NewEncoder(w).Encode(refusal.ErrStatus)
+		return
+	}
+	_ = json.NewEncoder(w).Encode(answer)
+}
+
+// syncPod is what the kubelet does with a new spec.
+func (f *fakeNode) syncPod(spec core.PodSpec) {
+	before := f.pod.Spec.EphemeralContainers
+	image := f.etcd().Image
+	f.pod.Spec = spec
+	if f.etcd().Image != image {
+		f.setImage(f.etcd().Image)
+	}
+
+	statuses := f.pod.Status.EphemeralContainerStatuses
+	for _, c := range spec.EphemeralContainers {
+		if !slices.ContainsFunc(before, func(old core.EphemeralContainer) bool { return old.Name == c.Name }) {
+			state := f.start(core.Container(c.EphemeralContainerCommon))
+			statuses = append(statuses, core.ContainerStatus{Name: c.Name, ImageID: f.pulledID, State: state})
+		}
+	}
+	slices.SortFunc(statuses, func(a, b core.ContainerStatus) int { return strings.Compare(a.Name, b.Name) })
+	f.pod.Status.EphemeralContainerStatuses = statuses
 }
 
 func (f *fakeNode) setImage(image string) {
@@ -229,5 +261,5 @@ func serveCommand(w http.ResponseWriter, r *http.Request, run func(stdout io.Wri
 
 func TestMain(m *testing.M) {
 	kubeapi.DiscardLogs()
-	m.Run()
+	labtest.Main(m)
 }

@@ -2,7 +2,9 @@ package statefulset
 
 import (
 	"context"
+	"errors"
 	"fmt"
+	"slices"
 	"strings"
 	"time"
 
@@ -33,7 +35,20 @@ func (p *pod) adviseImage(image string) string {
 func (p *pod) patch(ctx context.Context, object *core.Pod, suffix string, spec map[string]any) (*core.Pod, error) {
 	var result core.Pod
 	change := map[string]any{"metadata": map[string]any{"uid": object.UID}, "spec": spec}
-	return &result, p.set.api.Patch(ctx, p.path()+suffix, change, &result)
+	err := p.set.api.Patch(ctx, p.path()+suffix, change, &result)
+	if isAboutUID(err) { // It must not pass for the refusal of a policy.
+		err = fmt.Errorf("somebody has replaced the Pod: %w", apierrors.NewNotFound(core.Resource("pods"), p.name))
+	}
+	return &result, err
+}
+
+// isAboutUID recognizes the answer to a patch with the UID of an earlier Pod, which the API takes for an attempt to change that field.
+func isAboutUID(err error) bool {
+	refusal, is := errors.AsType[*apierrors.StatusError](err)
+	if !is || refusal.ErrStatus.Details == nil {
+		return false
+	}
+	return slices.ContainsFunc(refusal.ErrStatus.Details.Causes, func(c meta.StatusCause) bool { return c.Field == "metadata.uid" })
 }
 
 func (p *pod) newImageSpec(image string) map[string]any {

@@ -76,7 +76,7 @@ func TestNothingIsHeldWithoutAWayBack(t *testing.T) {
 		"lost its source":   useConfigMap,
 		"has moved": func(f *fakeNode) {
 			pullAlways(f, isUp())
-			f.status().ImageID = "old"
+			f.status().ImageID = "etcd@" + oldDigest
 		},
 		"can't tell": func(f *fakeNode) {
 			pullAlways(f, isUp())

@@ -71,7 +71,9 @@ type directTransport struct{ http.Handler }
 
 func (d directTransport) RoundTrip(r *http.Request) (*http.Response, error) {
 	answer := httptest.NewRecorder()
-	d.ServeHTTP(answer, httptest.NewRequest(r.Method, r.URL.String(), r.Body))
+	request := httptest.NewRequest(r.Method, r.URL.String(), r.Body)
+	request.Header = r.Header
+	d.ServeHTTP(answer, request)
 	return answer.Result(), nil
 }
 

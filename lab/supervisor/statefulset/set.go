@@ -8,7 +8,6 @@ import (
 	"cmp"
 	"context"
 	"fmt"
-	"path"
 	"slices"
 	"strings"
 	"sync"
@@ -69,7 +68,7 @@ func Open(ctx context.Context, o Options) (*Set, error) {
 		return nil, fmt.Errorf("can't read %s: %w", s.title(), err)
 	}
 	s.object = *object
-	s.container = findEtcdContainer(object.Spec.Template.Spec)
+	s.container = findEtcdContainer(object.Spec)
 	if s.container == "" {
 		return nil, s.offerOthers(ctx, s.title()+" doesn't run etcd")
 	}
@@ -108,22 +107,6 @@ func listPodNames(set *apps.StatefulSet) (names []string) {
 	return names
 }
 
-// findEtcdContainer goes by the strongest sign first, because sidecars for backups and metrics may have the same image.
-func findEtcdContainer(spec core.PodSpec) string {
-	listens := func(c core.Container) bool {
-		return strings.Contains(strings.Join(slices.Concat(c.Command, c.Args), " "), "-listen-client-urls") ||
-			slices.ContainsFunc(c.Env, func(v core.EnvVar) bool { return v.Name == "ETCD_LISTEN_CLIENT_URLS" })
-	}
-	isNamed := func(c core.Container) bool { return c.Name == "etcd" }
-	hasImage := func(c core.Container) bool { return strings.HasPrefix(path.Base(c.Image)+":", "etcd:") }
-	for _, runsEtcd := range []func(core.Container) bool{isNamed, listens, hasImage} {
-		if at := slices.IndexFunc(spec.Containers, runsEtcd); at >= 0 {
-			return spec.Containers[at].Name
-		}
-	}
-	return ""
-}
-
 // offerOthers lists the sets that run etcd, as far as the user may see them.
 func (s *Set) offerOthers(ctx context.Context, problem string) error {
 	var all apps.StatefulSetList
@@ -133,7 +116,7 @@ func (s *Set) offerOthers(ctx context.Context, problem string) error {
 	}
 	var flags []string
 	for _, set := range all.Items {
-		if findEtcdContainer(set.Spec.Template.Spec) != "" {
+		if findEtcdContainer(set.Spec) != "" {
 			flags = append(flags, "--statefulset "+set.Namespace+"/"+set.Name)
 		}
 	}

@@ -10,6 +10,7 @@ import (
 	"io"
 	"path"
 	"slices"
+	"strconv"
 	"strings"
 	"time"
 
@@ -118,13 +119,19 @@ func (p *pod) listToolSources(object *core.Pod) []toolSource {
 	return []toolSource{pulled, usual}
 }
 
-func (s toolSource) findLast(object *core.Pod) (_ core.ContainerStatus, exists bool) {
-	for _, c := range slices.Backward(object.Spec.EphemeralContainers) {
-		if strings.HasPrefix(c.Name, toolPrefix) && strings.HasSuffix(c.Name, s.suffix()) {
-			return findStatus(object, c.Name), true
+// findLast goes by the numbers in the names, because a patch keeps no order in the list of ephemeral containers.
+func (s toolSource) findLast(object *core.Pod) (last core.ContainerStatus, exists bool) {
+	highest := 0
+	for _, c := range object.Spec.EphemeralContainers {
+		rest, isTool := strings.CutPrefix(c.Name, toolPrefix)
+		digits, isFromSource := strings.CutSuffix(rest, s.suffix())
+		number, err := strconv.Atoi(digits)
+		if isTool && isFromSource && err == nil && number > highest {
+			highest = number
+			last = findStatus(object, c.Name)
 		}
 	}
-	return core.ContainerStatus{}, false
+	return last, highest > 0
 }
 
 // addTool tries the next image, unless a tool container is starting. Then it returns the status of that.

@@ -68,15 +68,11 @@ func (p *pod) checkImage(ctx context.Context, object *core.Pod) error {
 			return lab.Failf("%s has imagePullPolicy Always, and etcdrill can't tell whether it would start again: %s", p.name, err)
 		}
 	}
-	switch {
-	case lacksImage(tried):
+	if lacksImage(tried) {
 		return lab.Failf("%s could not start again, because its node must pull %s and can't: %s. Make that image available, "+
 			"or give the Pod a copy of it from another registry, which restarts the member", p.name, p.imageOf(object), describeState(tried))
-	case own.ImageID != "" && tried.ImageID != "" && own.ImageID != tried.ImageID:
-		return lab.Failf("%s would start with another image, because the tag %s has moved. Pin the present one. "+
-			"That restarts the member:\n  %s", p.name, p.imageOf(object), p.adviseImage(own.ImageID))
 	}
-	return nil
+	return p.refuseMovedTag(p.imageOf(object), parseImageID(own.ImageID), parseImageID(tried.ImageID))
 }
 
 // tryPull returns the status of a container for which this process has made the kubelet pull etcd's image.

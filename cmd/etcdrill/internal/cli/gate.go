@@ -277,7 +277,8 @@ func (a *App) CheckHosts(ctx context.Context) error {
 }
 
 func (a *App) sayHowToEnd(c *lab.Cluster) string {
-	return fmt.Sprintf("`%s` continues it, and `%s` undoes it.", a.Aim(c.Etcdrill("resume")), a.Aim(c.Etcdrill("rollback")))
+	return fmt.Sprintf("`%s` continues it. Until its point of no return, `%s` undoes it.",
+		a.Aim(c.Etcdrill("resume")), a.Aim(c.Etcdrill("rollback")))
 }
 
 func (p *passage) showOutdated(outdated *gate.OutdatedError) error {
@@ -314,7 +315,7 @@ func (p *passage) explainInterrupt(err error) error {
 	if open.Back {
 		return interrupted.Advise("`%s` continues it", p.env.Etcdrill("rollback"))
 	}
-	return interrupted.Advise("%s", p.sayHowToEnd(p.env.Cluster))
+	return interrupted.Advise("%s", open.AdviseEnd(p.env.Etcdrill("resume"), p.env.Etcdrill("rollback")))
 }
 
 // HealEnded ends the crashes of a lab whose members a repair has started or replaced.

@@ -88,7 +88,7 @@ func (a commands) unfinished(ctx context.Context, drv lab.Driver, l lab.FoundLab
 	if s, err := operation.Unfinished(c); err != nil {
 		fmt.Fprintf(a.Err, "%s: %s\n", l.ID, err)
 	} else if s != nil {
-		fmt.Fprintf(a.Err, "%s: unfinished operation: %s; etcdrill resume --lab %s, or rollback\n", l.ID, s, l.ID)
+		_, _ = fmt.Fprintf(a.Err, "%s: unfinished operation: %s. %s\n", l.ID, s, s.AdviseEnd(c.Etcdrill("resume"), c.Etcdrill("rollback")))
 	}
 }
 

@@ -240,6 +240,9 @@ func (a commands) removeLab(ctx context.Context, drv lab.Driver, id string, aban
 		return err
 	case !abandon:
 		refused := &exit.Error{Code: exit.Fail, Text: "nothing was removed, because members would start on half-changed data: " + open.State.String(), Err: err}
+		if open.NoReturn != "" {
+			return refused.Advise("run `etcdrill resume --lab %s` first. If that can't succeed, give up on the operation with --abandon", id)
+		}
 		return refused.Advise("run `etcdrill resume --lab %s` or `etcdrill rollback --lab %[1]s` first. If neither can succeed, give up on the operation with --abandon", id)
 	}
 	a.Say("abandoning %s. Check the members' data directories before you rely on the cluster", open.State)

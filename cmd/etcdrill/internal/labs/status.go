@@ -241,6 +241,7 @@ func (a commands) printStatus(ctx context.Context, c *lab.Cluster, typedName str
 		advice = append(advice, incident.Advise(ctx, c, look)...)
 	}
 	for i, x := range advice {
+		x.Fix = a.AimAll(x.Fix, typedName)
 		advice[i] = x.With(a.NextCommands(c, x.Commands)...)
 	}
 	endpoints := []string{}
@@ -280,10 +281,14 @@ func (a commands) writeStatus(c *lab.Cluster, look []lab.Status, servers []kube.
 }
 
 func (a commands) writeUnfinished(unfinished *operation.State) {
-	if unfinished != nil {
-		fmt.Fprintf(a.Out, "interrupted operation: %s. To continue: %s. To undo it: %s\n",
-			unfinished, a.Aim(lab.Etcdrill("resume")), a.Aim(lab.Etcdrill("rollback")))
+	if unfinished == nil {
+		return
 	}
+	undo := ""
+	if unfinished.NoReturn == "" {
+		undo = ". To undo it: " + a.Aim(lab.Etcdrill("rollback")).String()
+	}
+	_, _ = fmt.Fprintf(a.Out, "interrupted operation: %s. To continue: %s%s\n", unfinished, a.Aim(lab.Etcdrill("resume")), undo)
 }
 
 // writeSystemPods prints how many Pods of the control plane work, and which don't.
@@ -357,19 +362,52 @@ func (a commands) writeProblem(text string) {
 
 // writeAdvice ends with a command, also if none is known to help.
 func (a commands) writeAdvice(c *lab.Cluster, advice []incident.Advice, typedName string) {
-	for _, x := range advice {
-		a.writeProblem(x.What)
-		for _, line := range x.Fix {
-			fmt.Fprintf(a.Out, "  on %s: %s\n", x.Member, line)
-		}
-		if x.Command != "" {
-			if allow := cli.TakeOver(c); allow != "" && x.Changes() {
-				fmt.Fprintf(a.Out, "  first: %s\n", allow)
-			}
-			fmt.Fprintf(a.Out, "  next: %s\n", x.With(a.AimAll(x.Commands, typedName)...).Command)
-		}
+	memberOf := func(x incident.Advice) string { return x.Member }
+	for _, group := range cli.GroupHosts(advice, memberOf, isSameProblem) {
+		a.writeProblemOfAll(group)
+		a.writeNextCommands(c, group, typedName)
 	}
 	if len(advice) > 0 && advice[len(advice)-1].Command == "" {
 		fmt.Fprintf(a.Out, "to find out more: %s\n", a.AimAtLab(lab.Etcdrill("recover", "--dry-run"), typedName))
+	}
+}
+
+// describeProblem leaves out the member's name.
+func describeProblem(x incident.Advice) string { return strings.TrimPrefix(x.What, x.Member+": ") }
+
+func isSameProblem(x, other incident.Advice) bool {
+	return describeProblem(x) == describeProblem(other) && slices.EqualFunc(x.Fix, other.Fix, lab.Advice.Equal)
+}
+
+// writeProblemOfAll prints a problem that one or more members have, and what to do on their hosts.
+func (a commands) writeProblemOfAll(group []incident.Advice) {
+	first := group[0]
+	members := first.Member
+	for _, x := range group[1:] {
+		members += ", " + x.Member
+	}
+
+	what := first.What
+	if len(group) > 1 {
+		what = members + ": " + describeProblem(first)
+	}
+	a.writeProblem(what)
+	if len(first.Fix) > 0 {
+		fmt.Fprintf(a.Out, "  on %s:\n", cmp.Or(members, "the hosts"))
+		cli.PrintFix(a.Out, 4, first.Fix)
+	}
+}
+
+// writeNextCommands prints each of the members' commands once.
+func (a commands) writeNextCommands(c *lab.Cluster, group []incident.Advice, typedName string) {
+	if allow := cli.TakeOver(c); allow != "" && slices.ContainsFunc(group, incident.Advice.Changes) {
+		fmt.Fprintf(a.Out, "  first: %s\n", allow)
+	}
+	var printed []string
+	for _, x := range group {
+		if x.Command != "" && !slices.Contains(printed, x.Command) {
+			printed = append(printed, x.Command)
+			fmt.Fprintf(a.Out, "  next: %s\n", x.With(a.AimAll(x.Commands, typedName)...).Command)
+		}
 	}
 }

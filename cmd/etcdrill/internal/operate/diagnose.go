@@ -18,6 +18,7 @@ import (
 	"github.com/etcdrill/etcdrill/lab/inspect/endpoint"
 	"github.com/etcdrill/etcdrill/lab/inspect/found"
 	"github.com/etcdrill/etcdrill/lab/inspect/survey"
+	"github.com/etcdrill/etcdrill/lab/recovery/plan"
 	"github.com/etcdrill/etcdrill/lab/recovery/trial"
 )
 
@@ -36,7 +37,7 @@ func (a commands) explainCluster(ctx context.Context, name string) error {
 	}
 	recovering := a.Aim(x.recovering)
 	shown := x.Diagnosis
-	shown.Findings = a.aimFixes(x.Findings, recovering)
+	shown.Findings = a.aimFixes(x.Findings, recovering, name)
 	if err := a.Print(shown.Findings, func() { a.writeDiagnosis(a.Out, shown) }); err != nil {
 		return err
 	}
@@ -51,8 +52,8 @@ func (a commands) explainCluster(ctx context.Context, name string) error {
 
 // explainEndpoints prints what is wrong with a cluster, as far as its client port shows that.
 func (a commands) explainEndpoints(ctx context.Context, c *endpoint.Cluster) error {
-	d := diagnosis.Take(ctx, diagnosis.Endpoints{Cluster: c}, diagnosis.Options{}).Diagnose()
-	d.Findings = a.aimFixes(d.Findings, diagnosis.Recover())
+	d := plan.Advise(diagnosis.Take(ctx, diagnosis.Endpoints{Cluster: c}, diagnosis.Options{}).Diagnose())
+	d.Findings = a.aimFixes(d.Findings, diagnosis.Recover(), "")
 	findings := d.Findings
 	err := a.Print(findings, func() {
 		if findings[0].Urgency == diagnosis.Advice {
@@ -66,8 +67,8 @@ func (a commands) explainEndpoints(ctx context.Context, c *endpoint.Cluster) err
 	return a.endDiagnosis(d, nil, a.Aim(lab.Etcdrill("doctor"))) // What was typed may have a password.
 }
 
-// aimFixes returns the findings with commands that reach this cluster.
-func (a commands) aimFixes(findings []diagnosis.Finding, recovering lab.Advice) []diagnosis.Finding {
+// aimFixes returns the findings with commands that reach this cluster. labName is empty unless it was typed.
+func (a commands) aimFixes(findings []diagnosis.Finding, recovering lab.Advice, labName string) []diagnosis.Finding {
 	aimed := slices.Clone(findings)
 	for i, f := range findings {
 		aimed[i].Fix = nil
@@ -75,7 +76,7 @@ func (a commands) aimFixes(findings []diagnosis.Finding, recovering lab.Advice) 
 			if line.Equal(diagnosis.Recover()) {
 				line = recovering
 			}
-			aimed[i].Fix = append(aimed[i].Fix, a.Aim(line))
+			aimed[i].Fix = append(aimed[i].Fix, a.AimAtLab(line, labName))
 		}
 	}
 	return aimed
@@ -84,7 +85,7 @@ func (a commands) aimFixes(findings []diagnosis.Finding, recovering lab.Advice) 
 // endDiagnosis says how to go on with a cluster that is not known to be healthy, and returns the exit code. recovering is nil
 // if recover has no way to it.
 func (a commands) endDiagnosis(d diagnosis.Diagnosis, recovering *lab.Advice, again lab.Advice) error {
-	if cause, found := findCause(d.Findings); found && !a.Quiet && !a.JSON() {
+	if cause, found := findCause(a.mergeFindings(d.Findings)); found && !a.Quiet && !a.JSON() {
 		fmt.Fprintln(a.Err)
 		if d.Verdict == lab.Fail && recovering != nil {
 			writeCause(a.Err, cause)
@@ -114,7 +115,7 @@ func (a commands) thorough() diagnosis.Options {
 func (a commands) examineHosts(ctx context.Context, seen []found.Host, hosts []lab.Host, recovering lab.Advice,
 	access lab.Adopt) examination {
 	taken := diagnosis.Take(ctx, diagnosis.Hosts{Ways: hosts, Seen: seen, Login: access}, a.thorough())
-	x := examination{Diagnosis: taken.Diagnose(), recovering: recovering}
+	x := examination{Diagnosis: plan.Advise(taken.Diagnose()), recovering: recovering}
 	for i, h := range taken.Hosts {
 		at := slices.IndexFunc(h.Servers, func(s *found.Server) bool { return s.PID != 0 && s.Data == survey.Present })
 		if at >= 0 && x.reach == "" {
@@ -151,7 +152,7 @@ func (a commands) examine(ctx context.Context, name string) (x examination, err 
 			return x, err
 		}
 		m := c.Nodes[0]
-		x.Diagnosis = diagnosis.Take(ctx, diagnosis.Nodes{Cluster: c, Look: a.Parts.Look(ctx, c)}, a.thorough()).Diagnose()
+		x.Diagnosis = plan.Advise(diagnosis.Take(ctx, diagnosis.Nodes{Cluster: c, Look: a.Parts.Look(ctx, c)}, a.thorough()).Diagnose())
 		x.recovering = c.Etcdrill("recover")
 		x.reach = datadir.DescribeReach(ctx, m.Host, path.Join(m.Etcd.DataDir, "member", "wal"))
 		return x, nil
@@ -185,10 +186,8 @@ func (a commands) writeDiagnosis(w io.Writer, d diagnosis.Diagnosis) {
 	if d.Verdict == lab.Pass {
 		cli.PrintColumns(w, "", 0, lab.Printable(cmp.Or(d.Describe(), "No problem found; there is no etcd to check.")))
 	}
-	for _, f := range d.Findings {
+	for _, f := range a.mergeFindings(d.Findings) {
 		cli.PrintAdvice(w, string(f.Urgency), 8, a.describeFinding(f))
-		for _, command := range f.Fix {
-			fmt.Fprintf(w, "          %s\n", lab.Printable(command.String()))
-		}
+		cli.PrintFix(w, 10, f.Fix)
 	}
 }

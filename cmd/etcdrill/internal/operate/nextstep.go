@@ -2,18 +2,15 @@ package operate
 
 import (
 	"cmp"
-	"fmt"
 	"io"
 	"slices"
-	"strings"
 
 	"github.com/etcdrill/etcdrill/cmd/etcdrill/internal/cli"
 	"github.com/etcdrill/etcdrill/lab"
-	"github.com/etcdrill/etcdrill/lab/drill"
 	"github.com/etcdrill/etcdrill/lab/inspect/diagnosis"
 )
 
-// A screen without a plan ends with the cause and the next command, because its last lines are those that people see.
+// A long screen without a plan ends with the cause and the next command, because its last lines are those that people see.
 
 func isUrgent(f diagnosis.Finding) bool {
 	return f.Urgency == diagnosis.Now || f.Urgency == diagnosis.Unknown
@@ -50,16 +47,7 @@ func writeCause(w io.Writer, f diagnosis.Finding) { cli.PrintAdvice(w, "Cause:",
 // writeNext writes a sentence, and below it commands that can be pasted. Only their comments are wrapped.
 func writeNext(w io.Writer, label, sentence string, commands ...lab.Advice) {
 	cli.PrintAdvice(w, label, 8, sentence)
-	for _, command := range commands {
-		const indent = "          "
-		if command.Place != lab.PlaceNone {
-			fmt.Fprintln(w, indent+lab.Printable(command.String()))
-			continue
-		}
-		for _, line := range drill.Wrap(lab.Printable(strings.Join(strings.Fields(command.Text), " ")), cli.HelpWidth-len(indent+"# ")) {
-			fmt.Fprintln(w, indent+"# "+line)
-		}
-	}
+	cli.PrintFix(w, 10, commands)
 }
 
 // writeFix writes what a person must do about a cause, and the command that looks again. labName is empty unless it was typed.

@@ -3,6 +3,7 @@ package operate
 import (
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
 	"testing"
 
@@ -28,27 +29,43 @@ func typeCommand(t *testing.T, line string) commands {
 	return a
 }
 
-func TestScreenWithoutAPlanEndsWithCauseAndCommand(t *testing.T) {
+func TestScreenWithoutAPlanLeadsWithTheNextStep(t *testing.T) {
 	findings := []diagnosis.Finding{
 		{Urgency: diagnosis.Now, What: "etcd has no quorum", Fix: []lab.Advice{diagnosis.Recover()}},
 		{Urgency: diagnosis.Now, Host: "m1", What: "its disk is full", Detail: "{Raw:struct}", Fix: []lab.Advice{lab.Script("df -h")}},
-		{Urgency: diagnosis.Soon, What: "a certificate expires"},
 	}
-	for want, refused := range map[string]error{
-		"Cause: m1: its disk is full Next: for m1 df -h Then: look again etcdrill recover --lab x": nil,
-		"etcdrill resume Next: once that is dealt with, run etcdrill recover --lab x":              errors.New("m2 says:\n  etcdrill resume"),
+	long := append(slices.Clone(findings), diagnosis.Finding{Urgency: diagnosis.Soon, What: strings.Repeat("a certificate expires ", 99)})
+	save := lab.Comments("save it")
+	volatile := diagnosis.Finding{Urgency: diagnosis.Now, Host: "m3", What: "don't stop it", Fix: save, Remedy: diagnosis.Remedy{Before: save}}
+	saveFirst := append([]diagnosis.Finding{volatile}, findings...)
+	const title = "etcdrill has no repair for this, and changes nothing. "
+	const again = "Next: once that is dealt with, run etcdrill recover --lab x"
+	quoting := errors.New("m2 says:\n  etcdrill resume")
+	advising := lab.Failf("no data:\n  %s", lab.Etcdrill("snapshot", "list"))
 
-		"no data: etcdrill snapshot list --lab x": lab.Failf("no data:\n  %s", lab.Etcdrill("snapshot", "list")),
+	for _, c := range []struct {
+		findings  []diagnosis.Finding
+		refused   error
+		lead, end string
+	}{
+		{findings: findings, lead: "What is wrong", end: "m1: its disk is full df -h " + title + again},
+		{findings: findings, refused: quoting, lead: title + "m2 says: etcdrill resume", end: "df -h " + again},
+		{findings: findings, refused: advising, lead: title + "no data: etcdrill snapshot list --lab x", end: "df -h"},
+		{findings: saveFirst, refused: advising, lead: "What is wrong - m3: don't stop it # save it", end: "etcdrill snapshot list --lab x"},
+		{findings: long, lead: "What is wrong", end: "Cause: m1: its disk is full Next: for m1 df -h Then: look again etcdrill recover --lab x"},
+		{findings: long, refused: quoting, lead: title + "m2 says:", end: "etcdrill resume " + again},
+		{findings: long, refused: advising, lead: title + "no data:", end: "no data: etcdrill snapshot list --lab x"},
 	} {
 		a := typeCommand(t, "recover --lab x --lose-writes --confirm abcdef")
 		var out strings.Builder
-		assessment := &incident.Assessment{Diagnosis: diagnosis.Diagnosis{Verdict: lab.Fail, Findings: findings}, Refused: refused}
-		if refused != nil {
-			assessment.Refusal = refused.Error()
+		assessment := &incident.Assessment{Diagnosis: diagnosis.Diagnosis{Verdict: lab.Fail, Findings: c.findings}, Refused: c.refused}
+		if c.refused != nil {
+			assessment.Refusal = c.refused.Error()
 		}
 		screen{commands: a, cmd: a.Command, labName: "x"}.write(&out, assessment)
-		if got := strings.Join(strings.Fields(out.String()), " "); !strings.HasSuffix(got, want) || strings.Contains(got, "Raw") {
-			t.Errorf("want the end %q, got:%s", want, &out)
+		got := strings.Join(strings.Fields(out.String()), " ")
+		if !strings.HasPrefix(got, c.lead) || !strings.HasSuffix(got, c.end) || strings.Contains(got, "Raw") {
+			t.Errorf("want the lead %q and the end %q, got:%s", c.lead, c.end, &out)
 		}
 	}
 }

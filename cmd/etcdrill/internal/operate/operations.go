@@ -130,12 +130,12 @@ func (a commands) perform(ctx context.Context, labName string, k operation.Kind,
 		if noBackup || !k.Backup && e.Spec.Target().CanDestroy {
 			return nil
 		}
-		return backup.SaveBefore(k.Name)(ctx, e)
+		return backup.SaveBefore(k)(ctx, e)
 	}
 
 	began := time.Now()
 	done := func(ctx context.Context, e *lab.Env) {
-		a.sayKept(ctx, e, began)
+		a.sayKept(ctx, e, k.Name, began)
 		if err := a.compareForecast(e.Cluster, k.Name); err != nil {
 			a.Say("forecast: %s", err) // the operation is done all the same
 		}
@@ -201,7 +201,7 @@ func (a commands) endOperation(direction operation.Direction, short string) *cob
 		ending := &operation.Ending{Direction: direction, Table: recovery.Operations()}
 		ending.ConfirmLoss = a.confirmLoss(lose)
 		done := func(ctx context.Context, e *lab.Env) {
-			a.sayKept(ctx, e, ending.State().Began)
+			a.sayKept(ctx, e, ending.State().Name, ending.State().Began)
 			a.sayIfDown(ctx, e)
 		}
 		// What has begun may always be ended.
@@ -299,8 +299,8 @@ func (a commands) discard(ctx context.Context, name string, yes, dry bool) error
 	return a.PrintPass("operations --discard")
 }
 
-// sayKept says where an operation has kept old data.
-func (a commands) sayKept(ctx context.Context, e *lab.Env, since time.Time) {
+// sayKept says where an operation has kept old data, and how to go back to it.
+func (a commands) sayKept(ctx context.Context, e *lab.Env, name string, since time.Time) {
 	kept, err := recovery.FindKept(ctx, e, since)
 	if err != nil {
 		a.Say("old data that was kept: %s", err) // the operation is done all the same
@@ -310,4 +310,5 @@ func (a commands) sayKept(ctx context.Context, e *lab.Env, since time.Time) {
 			a.Say("the old data of %s is kept in %s on its host, until `%s`", k.Node, k.Path, a.Aim(lab.Etcdrill("operations", "--discard")))
 		}
 	}
+	recovery.NoteUndo(ctx, e, name, kept)
 }

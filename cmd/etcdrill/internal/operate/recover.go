@@ -38,7 +38,7 @@ Exit codes: 0 healthy (or, with --dry-run, there is a plan), 1 still broken, 2 n
 	name := cli.LabFlag(cmd)
 	f := cmd.Flags()
 	dry := f.Bool("dry-run", false, "stop after the plan")
-	f.String("confirm", "", "the `code` that the plan prints, instead of typing it")
+	f.StringVar(&r.Code, "confirm", "", "the `code` that the plan prints, instead of typing it")
 	lose := f.Bool("lose-writes", false, "allow a plan that gives up writes")
 	f.BoolVar(&r.NoBackup, "no-backup", false, "don't save a backup")
 	f.StringVar(&r.Restore.File, "snapshot", "", "if no member can start with its data: replay their WALs onto this snapshot `file`, or restore it")
@@ -59,7 +59,6 @@ Exit codes: 0 healthy (or, with --dry-run, there is a plan), 1 still broken, 2 n
 			}
 		}
 		r.Survey = a.thorough()
-		r.Confirmed = f.Changed("confirm")
 		a.Interrupts.Set(cli.Temporary)
 		s := screen{commands: a, cmd: cmd, cluster: r.Target.Bare(), labName: *name}
 		a.Say("reading %s", cli.WordsFor(s.cluster).Subject)

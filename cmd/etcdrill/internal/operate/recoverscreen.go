@@ -1,17 +1,16 @@
 package operate
 
 import (
-	"errors"
 	"fmt"
 	"io"
 	"path/filepath"
 	"slices"
 	"strings"
+	"unicode/utf8"
 
 	"github.com/spf13/cobra"
 
 	"github.com/etcdrill/etcdrill/cmd/etcdrill/internal/cli"
-	"github.com/etcdrill/etcdrill/drivers/linux"
 	"github.com/etcdrill/etcdrill/lab"
 	"github.com/etcdrill/etcdrill/lab/exit"
 	"github.com/etcdrill/etcdrill/lab/inspect/diagnosis"
@@ -95,8 +94,115 @@ func (s screen) writeFiles(w io.Writer, out *incident.Outcome) {
 	fmt.Fprintf(w, "Backups:         %s\nIncident report: %s\n", filepath.Join(s.cluster.HistoryDir(), lab.BackupsDir), out.Report)
 }
 
-// write fits an assessment with one plan on a screen. Without a plan it has the commands that help.
+// screenLines is the most that a usual incident takes on a terminal of 80 columns.
+const screenLines = 30
+
+// write prints an assessment. It leaves out no finding and no step, however long that gets.
 func (s screen) write(w io.Writer, a *incident.Assessment) {
+	if len(a.Plans) == 0 {
+		s.writeRefusal(w, a)
+		return
+	}
+
+	const linesAround = 4 // "reading" before it, and after it the question or how to confirm
+	text := s.formatPlans(a, writeStepList)
+	if countLines(text)+linesAround > screenLines && !s.Verbose {
+		text = s.formatPlans(a, writePackedSteps)
+	}
+	_, _ = io.WriteString(w, text)
+}
+
+// countLines includes those that a terminal adds when it breaks a long command.
+func countLines(text string) (count int) {
+	for line := range strings.Lines(text) {
+		width := utf8.RuneCountInString(strings.TrimSuffix(line, "\n"))
+		count += max(1, (width+cli.HelpWidth-1)/cli.HelpWidth)
+	}
+	return count
+}
+
+func (s screen) formatPlans(a *incident.Assessment, writeSteps func(io.Writer, []string)) string {
+	w := new(strings.Builder)
+	s.writeAllFindings(w, a)
+	for i, p := range a.Plans {
+		title := "Plan"
+		if len(a.Plans) > 1 {
+			title = fmt.Sprintf("Plan %d, with the code %s", i+1, p.Code)
+		}
+		fmt.Fprintf(w, "\n%s\n", title)
+		cli.PrintAdvice(w, "", 2, p.Summary+".")
+		if len(p.Steps) > 0 && (len(a.Plans) == 1 || s.Verbose) {
+			writeSteps(w, p.Steps)
+		}
+		s.writeCosts(w, p)
+	}
+	fmt.Fprintln(w)
+	return w.String()
+}
+
+func writeStepList(w io.Writer, steps []string) {
+	for n, step := range steps {
+		cli.PrintAdvice(w, fmt.Sprintf("%4d", n+1), 6, step)
+	}
+}
+
+// writePackedSteps puts as many steps on a line as fit there whole.
+func writePackedSteps(w io.Writer, steps []string) {
+	const column = 3
+	var lines []string
+	for n, step := range steps {
+		step = fmt.Sprintf("%d %s", n+1, step)
+		if last := len(lines) - 1; last >= 0 && column+len(lines[last]+"; "+step) <= cli.HelpWidth {
+			lines[last] += "; " + step
+		} else {
+			lines = append(lines, step)
+		}
+	}
+	for _, line := range lines {
+		cli.PrintAdvice(w, "", column, line)
+	}
+}
+
+// writeCosts writes what to know before a plan is confirmed.
+func (s screen) writeCosts(w io.Writer, p *incident.Plan) {
+	if title := s.cluster.Spec.Target().Direct.Title; title != "" {
+		cli.PrintAdvice(w, "  Cluster:", 14, title)
+	}
+	if loss := p.DescribeLoss(); loss != "" {
+		cli.PrintAdvice(w, "  Data loss:", 14, loss)
+	}
+	s.writeServing(w, p.Serving)
+	if p.ToDo != "" {
+		cli.PrintAdvice(w, "  Later:", 14, p.ToDo)
+	}
+	if p.Seconds > 0 {
+		cli.PrintAdvice(w, "  Time:", 14, "roughly "+describeSeconds(p.Seconds))
+	}
+}
+
+// writeServing says how to keep the loss of a plan from growing while people decide.
+func (s screen) writeServing(w io.Writer, serving []incident.ServingHost) {
+	var hosts []string
+	var stops []lab.Advice
+	for _, h := range serving {
+		hosts = append(hosts, h.Host)
+		if !slices.ContainsFunc(stops, h.Stop.Equal) {
+			stops = append(stops, h.Stop)
+		}
+	}
+	if len(hosts) == 0 {
+		return
+	}
+	text := "Clients can still write to " + lab.JoinAll(hosts) + ". To stop that:"
+	if stops[0].Place != lab.PlaceCluster {
+		text = "Clients can still write to " + lab.JoinAll(hosts) + ". To stop that, there:"
+	}
+	cli.PrintAdvice(w, "  Serving:", 14, text)
+	cli.PrintFix(w, 14, s.AimAll(stops, s.labName))
+}
+
+// writeAllFindings has the commands for urgent findings only if there is no plan.
+func (s screen) writeAllFindings(w io.Writer, a *incident.Assessment) {
 	urgent := slices.DeleteFunc(slices.Clone(a.Findings), func(f diagnosis.Finding) bool { return !isUrgent(f) })
 	if len(urgent) > 0 {
 		fmt.Fprintln(w, "\nWhat is wrong")
@@ -108,83 +214,6 @@ func (s screen) write(w io.Writer, a *incident.Assessment) {
 		_, _ = fmt.Fprintln(w, "\nWhat else is known")
 		s.writeFindings(w, background, true)
 	}
-	for i, p := range a.Plans {
-		title := "Plan"
-		if len(a.Plans) > 1 {
-			title = fmt.Sprintf("Plan %d, with the code %s", i+1, p.Code)
-		}
-		fmt.Fprintf(w, "\n%s\n", title)
-		cli.PrintAdvice(w, "", 2, p.Summary+".")
-		for n, step := range p.Steps {
-			if len(a.Plans) == 1 || s.Verbose {
-				cli.PrintAdvice(w, fmt.Sprintf("%4d", n+1), 6, step)
-			}
-		}
-		if title := s.cluster.Spec.Target().Direct.Title; title != "" {
-			cli.PrintAdvice(w, "  Cluster:", 14, title)
-		}
-		if loss := p.DescribeLoss(); loss != "" {
-			cli.PrintAdvice(w, "  Data loss:", 14, loss)
-		}
-		if p.Seconds > 0 {
-			cli.PrintAdvice(w, "  Time:", 14, "roughly "+describeSeconds(p.Seconds))
-		}
-	}
-	if len(a.Plans) == 0 {
-		s.writeRefusal(w, a)
-		return
-	}
-	fmt.Fprintln(w)
-}
-
-func titleRefusal(a *incident.Assessment) string {
-	knowsWhy := lab.VerdictOf(a.Refused) == lab.Fail || errors.Is(a.Refused, linux.ErrWrongPassword)
-	if a.Verdict == lab.Inconclusive && !knowsWhy {
-		return "etcdrill can't tell what is wrong, and changes nothing."
-	}
-	return "etcdrill has no repair for this, and changes nothing."
-}
-
-// writeRefusal ends a screen that has no plan.
-func (s screen) writeRefusal(w io.Writer, a *incident.Assessment) {
-	fmt.Fprintf(w, "\n%s\n", titleRefusal(a))
-
-	refusal, endsWithCommand := s.wordRefusal(a)
-	for line := range strings.Lines(refusal) {
-		line = strings.TrimSuffix(line, "\n")
-		if strings.HasPrefix(line, " ") { // a command or a table
-			fmt.Fprintln(w, "  "+lab.Printable(line))
-		} else {
-			cli.PrintAdvice(w, "", 2, line)
-		}
-	}
-
-	causes := a.Findings
-	if a.Refusal != "" { // The other findings advise the very repair that is refused.
-		causes = slices.DeleteFunc(slices.Clone(causes), func(f diagnosis.Finding) bool { return !needsPerson(f) })
-	}
-	switch cause, found := findCause(causes); {
-	case endsWithCommand:
-	case found:
-		s.writeFix(w, cause, s.labName, lab.Here(s.Repeating()))
-	default:
-		writeNext(w, "Next:", onceDealtWith, lab.Here(s.Repeating()))
-	}
-}
-
-// wordRefusal also tells whether the last line is an advised command of ours.
-func (s screen) wordRefusal(a *incident.Assessment) (text string, endsWithCommand bool) {
-	if a.Refused == nil {
-		return a.Refusal, false
-	}
-	var last lab.Advice
-	words := s.Wording(s.cmd)
-	words.Aim = func(advice lab.Advice) lab.Advice {
-		last = s.AimAtLab(advice, s.labName)
-		return last
-	}
-	text = words.OfError(a.Refused)
-	return text, last.Place == lab.PlaceCluster && strings.HasSuffix(text, "\n  "+last.String())
 }
 
 func (s screen) writeWarnings(w io.Writer, findings []diagnosis.Finding) {
@@ -195,52 +224,17 @@ func (s screen) writeWarnings(w io.Writer, findings []diagnosis.Finding) {
 	}
 }
 
-// mostFindings is how many fit on a screen with a plan.
-const mostFindings = 4
-
-// shortenFinding cuts out the middle of a long finding, because etcd's own words about the cause come last.
-func shortenFinding(text string) string {
-	const head, tail = 145, 140
-	runes := []rune(text)
-	if len(runes) <= head+tail {
-		return text
-	}
-	return string(runes[:head]) + "…" + string(runes[len(runes)-tail:])
-}
-
-// mergeEqualFindings names all hosts in one finding if the same is wrong with them.
-func mergeEqualFindings(findings []diagnosis.Finding) (merged []diagnosis.Finding) {
-	for _, f := range findings {
-		at := slices.IndexFunc(merged, func(other diagnosis.Finding) bool { return other.What == f.What && other.Host != "" })
-		if at < 0 || f.Host == "" {
-			merged = append(merged, f)
-		} else {
-			merged[at].Host += ", " + f.Host
-		}
-	}
-	return merged
-}
-
 func (s screen) writeFindings(w io.Writer, findings []diagnosis.Finding, withFixes bool) {
-	short := !withFixes && !s.Verbose
-	if short {
-		findings = mergeEqualFindings(findings)
+	shown := slices.Clone(findings)
+	for i, f := range shown {
+		shown[i].Fix = nil
+		if withFixes {
+			shown[i].Fix = s.AimAll(listFix(f), s.labName)
+		}
 	}
-	for i, f := range findings {
-		if short && i == mostFindings {
-			fmt.Fprintf(w, "  - and %d more (-v shows all)\n", len(findings)-i)
-			return
-		}
-		text := s.describeFinding(f)
-		if short && i > 0 {
-			text = shortenFinding(text)
-		}
-		cli.PrintAdvice(w, "  -", 5, text)
-		for _, line := range listFix(f) {
-			if withFixes {
-				fmt.Fprintf(w, "       %s\n", lab.Printable(s.AimAtLab(line, s.labName).String()))
-			}
-		}
+	for _, f := range s.mergeFindings(shown) {
+		cli.PrintAdvice(w, "  -", 5, s.describeFinding(f))
+		cli.PrintFix(w, 7, f.Fix)
 	}
 }
 

@@ -71,7 +71,8 @@ func (a commands) restoreOnEmpty(cmd *cobra.Command, k operation.Kind, r *restor
 	r.Drop = true // the hosts have no data, and there will be no lab to discard the empty directories
 	const id = "restore"
 	if _, err := drv.Open(ctx, id); err == nil {
-		return exit.Usagef("the lab of an earlier restore is still there").Advise("`etcdrill resume --lab %s` continues that one, `etcdrill rollback --lab %[1]s` undoes it. Then `etcdrill down %[1]s` removes the lab", id)
+		return exit.Usagef("the lab of an earlier restore is still there").Advise("`etcdrill resume --lab %s` continues that one. "+
+			"Until its point of no return, `etcdrill rollback --lab %[1]s` undoes it. Then `etcdrill down %[1]s` removes the lab", id)
 	}
 	c, err := a.MakeLab(ctx, drv, id, h.NewSpec(a.Say, id, source, dry))
 	if err != nil {

@@ -19,6 +19,9 @@ import (
 // With calls a function of the planner. It reads what that requires, and passes on its notes.
 func With[T any](ctx context.Context, reader *survey.Reader, choose func(*plan.Planner) (T, error)) (decision T, refusal error) {
 	e := reader.Env()
+	if err := recallRebuilds(reader); err != nil {
+		return *new(T), err
+	}
 	p := &plan.Planner{Cluster: reader.Cluster, Token: state.NewToken()}
 	err := reader.Supply(ctx, func() {
 		p.Notes = nil

@@ -1,0 +1,33 @@
+package incident
+
+import (
+	"strings"
+	"testing"
+
+	"github.com/etcdrill/etcdrill/lab/inspect/survey"
+	"github.com/etcdrill/etcdrill/lab/recovery/plan"
+)
+
+func TestOnlyAPlanThatLeavesAMemberOutAsksForAWipe(t *testing.T) {
+	read := &survey.Record{Name: "m1"}
+	gone := &survey.Record{Name: "m2", Unread: &survey.ReadFailure{}}
+	answers := &survey.Record{Name: "m3", Unread: &survey.ReadFailure{Answered: true}}
+	rebuild := plan.Option{Request: plan.Request{Action: plan.RecoverQuorum}, ReplacesAll: true}
+	start := plan.Option{Request: plan.Request{Action: plan.StartMembers}}
+
+	for name, c := range map[string]struct {
+		option  plan.Option
+		members survey.Records
+		want    string
+	}{
+		"a rebuild without a member": {option: rebuild, members: survey.Records{read, gone, answers}, want: "Wipe the disk of m2 before"},
+		"a rebuild of all members":   {option: rebuild, members: survey.Records{read}},
+		"a start keeps the member":   {option: start, members: survey.Records{read, gone}},
+	} {
+		previewed := map[string]*Plan{c.option.Key(): {}}
+		got := describe([]plan.Option{c.option}, previewed, c.members)[0].ToDo
+		if !strings.HasPrefix(got, c.want) || (got == "") != (c.want == "") {
+			t.Errorf("%s: want %q, got %q", name, c.want, got)
+		}
+	}
+}
