@@ -53,7 +53,7 @@ func (s *Secrets) Holds(ctx context.Context, e *lab.Env) error {
 		}
 		isKeptLab := e.Held == nil // A drill's names were validated.
 		if isKeptLab && !etcd.WasPasswordGiven(e.Cluster, name) {
-			return fmt.Errorf("no password named %q was given to etcd in this lab, so no file could have it", name)
+			return fmt.Errorf("this lab has no record that a password named %q was given to etcd, so a search for it would prove nothing", name)
 		}
 		secrets = append(secrets, secret)
 	}

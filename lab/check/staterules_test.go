@@ -211,7 +211,7 @@ func TestProcessesAndFilesAreReadFromTheHost(t *testing.T) {
 		})
 		held := l.Held
 		l.then("a kept lab that never had the password").Held = nil
-		l.cannotTell("secrets member=m1 passwords=root", "no password named")
+		l.cannotTell("secrets member=m1 passwords=root", "no record that a password named")
 		l.then("all have the same key").Held = held
 		l.sweep("secrets member=m1 passwords=root")
 		l.fails("secrets member=m1,m3", "the same as on m1")

@@ -32,7 +32,7 @@ func (r *Recovery) assessUntilConsistent(ctx context.Context, assess func() (*As
 			return a.with(nil, errors.Join(a.Refused, changing)), nil
 		}
 
-		r.Tell(lab.Event{Kind: lab.EventNote, Text: "the cluster has changed while it was being read, so it is read again"})
+		r.Tell(lab.Event{Kind: lab.EventNote, Text: diagnosis.ReadingAgain})
 		if err := r.Target.Leave(ctx); err != nil {
 			return nil, err
 		}

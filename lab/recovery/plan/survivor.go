@@ -185,8 +185,8 @@ func (p *Planner) newSurvivor(order survey.Records, named []string) (*Survivor, 
 	}
 	p.note("", "%s", choice)
 	d.Found = append(all.DescribeEach(), choice, v2, p.warnOfSecondCluster())
-	if silent := p.Records.Where(isSilent); len(silent) > 0 {
-		d.Found = append(d.Found, silent.String()+" can't be reached, and are left out. Wipe their disks before you turn them on again")
+	if gone := p.Records.Where(isUnread); len(gone) > 0 {
+		d.Found = append(d.Found, gone.String()+" can't be reached, and are left out. Wipe their disks before you turn them on again")
 	}
 	if len(d.Next) > 0 {
 		d.Found = append(d.Found, "If etcd doesn't start with that data, etcdrill takes the same changes from "+strings.Join(d.Next, " or "))

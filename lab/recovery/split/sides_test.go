@@ -42,6 +42,10 @@ func upPair(t *testing.T) pair {
 	if testing.Short() {
 		t.Skip("it rebuilds a cluster")
 	}
+	return startPair(t)
+}
+
+func startPair(t *testing.T) pair {
 	b := labtest.Up(t, 2, 0, func(s *lab.Spec) { s.Flags = map[string]string{"strict-reconfig-check": "false"} })
 	b.Put(t, "old", "1")
 	return pair{Lab: b, t: t, m1: b.Nodes[0], m2: b.Nodes[1]}
@@ -282,4 +286,23 @@ func TestALeftOutHostWithWritesOfItsOwnIsAChoice(t *testing.T) {
 	b.undo(began)
 	b.Has(t, "on/m2", "1")
 	b.Has(t, "new", "")
+}
+
+func TestOnlyTheSurvivorsLogProvesThatAHostHasNothingOfItsOwn(t *testing.T) {
+	t.Parallel()
+	b := startPair(t)
+	b.stop(b.m2, b.m1)
+	whole := survey.Rebuild{Survivor: "m1", KeptDir: b.m1.Etcd.DataDir, Revision: 2}
+	b.must(whole.VerifyOutlived(t.Context(), b.Cluster, "m2"))
+
+	refuses := func(rebuild survey.Rebuild, want string) {
+		t.Helper()
+		if err := rebuild.VerifyOutlived(t.Context(), b.Cluster, "m2"); !strings.Contains(fmt.Sprint(err), want) {
+			t.Errorf("got %v, want %q", err, want)
+		}
+	}
+	refuses(survey.Rebuild{Revision: 2}, "restored from a snapshot")
+	refuses(survey.Rebuild{Survivor: "m1", KeptDir: t.TempDir(), Revision: 2}, "missing or damaged")
+	b.force(b.m2)
+	refuses(whole, `"on/m2"`)
 }

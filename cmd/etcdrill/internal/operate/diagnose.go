@@ -112,9 +112,19 @@ func (a commands) thorough() diagnosis.Options {
 	return diagnosis.Options{Try: trial.New(func(text string) { cli.PrintColumns(a.Err, "", 0, lab.Printable(text)) })}
 }
 
-func (a commands) examineHosts(ctx context.Context, seen []found.Host, hosts []lab.Host, recovering lab.Advice,
+// takeSurvey reads the members a second time if the quorum has returned or was lost during the first reading.
+func (a commands) takeSurvey(ctx context.Context, locate func() diagnosis.Places) *diagnosis.Survey {
+	taken := diagnosis.Take(ctx, locate(), a.thorough())
+	if !taken.IsOutdated(ctx) {
+		return taken
+	}
+	a.Say(diagnosis.ReadingAgain)
+	return diagnosis.Take(ctx, locate(), a.thorough())
+}
+
+func (a commands) examineHosts(ctx context.Context, see func(context.Context) []found.Host, hosts []lab.Host, recovering lab.Advice,
 	access lab.Adopt) examination {
-	taken := diagnosis.Take(ctx, diagnosis.Hosts{Ways: hosts, Seen: seen, Login: access}, a.thorough())
+	taken := a.takeSurvey(ctx, func() diagnosis.Places { return diagnosis.Hosts{Ways: hosts, Seen: see(ctx), Login: access} })
 	x := examination{Diagnosis: plan.Advise(taken.Diagnose()), recovering: recovering}
 	for i, h := range taken.Hosts {
 		at := slices.IndexFunc(h.Servers, func(s *found.Server) bool { return s.PID != 0 && s.Data == survey.Present })
@@ -137,7 +147,7 @@ func (a commands) examine(ctx context.Context, name string) (x examination, err 
 			}
 		}
 		c := site.Bare()
-		return a.examineHosts(ctx, site.Seen(ctx), c.Hosts(), c.Etcdrill("recover"), *c.Spec.Adopt), nil
+		return a.examineHosts(ctx, site.Seen, c.Hosts(), c.Etcdrill("recover"), *c.Spec.Adopt), nil
 	}
 	if a.Inventory != "" && a.Root.PersistentFlags().Changed("inventory") && !a.Root.PersistentFlags().Changed("driver") {
 		a.Driver = ssh.Name // unless a lab of that name has another one
@@ -152,7 +162,8 @@ func (a commands) examine(ctx context.Context, name string) (x examination, err 
 			return x, err
 		}
 		m := c.Nodes[0]
-		x.Diagnosis = plan.Advise(diagnosis.Take(ctx, diagnosis.Nodes{Cluster: c, Look: a.Parts.Look(ctx, c)}, a.thorough()).Diagnose())
+		taken := a.takeSurvey(ctx, func() diagnosis.Places { return diagnosis.Nodes{Cluster: c, Look: a.Parts.Look(ctx, c)} })
+		x.Diagnosis = plan.Advise(taken.Diagnose())
 		x.recovering = c.Etcdrill("recover")
 		x.reach = datadir.DescribeReach(ctx, m.Host, path.Join(m.Etcd.DataDir, "member", "wal"))
 		return x, nil
@@ -165,7 +176,8 @@ func (a commands) examine(ctx context.Context, name string) (x examination, err 
 	if drv.Name() == ssh.Name && a.Inventory != "" {
 		recovering = lab.Etcdrill("recover", "--inventory", a.Inventory)
 	}
-	x = a.examineHosts(ctx, nil, all, recovering, lab.Adopt{})
+	discover := func(ctx context.Context) []found.Host { return diagnosis.Discover(ctx, all, "") }
+	x = a.examineHosts(ctx, discover, all, recovering, lab.Adopt{})
 	return x, leave()
 }
 
