@@ -59,7 +59,8 @@ func forceApart(s *scene) {
 	for _, h := range s.hosts {
 		s.on([]*host{h}, "set_up force-new-cluster=true; start; retry 60 ctl get x; stop; set_up force-new-cluster=")
 	}
-	s.on(s.hosts, "start")
+	// While a member replays its log it still calls the other one, and may be told so. The next start may be quick enough.
+	s.on(s.hosts, `serves_alone() { start; sleep 1; quickly get x; }; retry 10 serves_alone`)
 	s.writeOnBothSides()
 }
 

@@ -58,6 +58,9 @@ func (o *operator) runUndo(ctx context.Context, repair command, line string) {
 		o.add(untrue.because("no shell takes the undo `etcdrill %s`: %s", line, err))
 		return
 	}
+	if len(o.login) > 0 && !slices.Contains(args, o.login[0]) {
+		o.add(untrue.because("the undo `etcdrill %s` lacks the login that was typed", line))
+	}
 	o.login = nil // The printed command must have it.
 	plans := o.runWithLogin(ctx, plan{}, args).listPlans()
 	if len(plans) != 1 {

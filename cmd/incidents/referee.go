@@ -81,7 +81,8 @@ func (r *referee) add(v verdict) {
 }
 
 func (r *referee) isOver(ctx context.Context) bool {
-	return r.worst.grade == harmful || cmp.Or(r.err, ctx.Err()) != nil
+	isBugCaught := r.bug != "" && r.worst.grade == untrue
+	return r.worst.grade == harmful || isBugCaught || cmp.Or(r.err, ctx.Err()) != nil
 }
 
 // run confirms a plan, or without one runs etcdrill with these arguments.
