@@ -156,8 +156,8 @@ const Latest = "latest"
 // Find finds a backup by its name, by its label, or the last one by the word latest. An
 // empty kind stands for any kind; the data of a backup can be used as a snapshot.
 //
-// If several snapshots have the label, Find returns the last one. If several backups have
-// it, Find refuses, because the restore of a wrong one does harm. The error lists similar
+// If several snapshots have the label, Find returns the one with the newest data. If several backups
+// have it, Find refuses, because the restore of a wrong one does harm. The error lists similar
 // names.
 func (s Store) Find(ctx context.Context, kind Kind, ref string) (Entry, error) {
 	all, err := s.List(ctx, "")
@@ -177,8 +177,11 @@ func (s Store) Find(ctx context.Context, kind Kind, ref string) (Entry, error) {
 				similar = append(similar, e.Name)
 			}
 		}
-		if len(found) == 1 || len(found) > 0 && (ref == Latest || kind == OfData) {
+		switch {
+		case len(found) == 1, len(found) > 0 && ref == Latest:
 			return found[len(found)-1], nil
+		case len(found) > 0 && kind == OfData:
+			return chooseAmongLabelled(found), nil
 		}
 		several = several || len(found) > 1
 		for _, e := range found {

@@ -165,7 +165,7 @@ func (c *cluster) adviseLink(l brokenLink) []lab.Advice {
 
 func adviseRelisting(serving server, id, url string) []lab.Advice {
 	return []lab.Advice{lab.Comment("list it at the URL that its settings advertise. On " + serving.host.Name + ":"),
-		lab.Script(serving.Etcdctl() + login(serving) + " " + lab.Quote([]string{"member", "update", id, "--peer-urls=" + url}))}
+		lab.Script(serving.Etcdctl() + " " + lab.Quote([]string{"member", "update", id, "--peer-urls=" + url}))}
 }
 
 const byRecover = ". recover can sign it if the CA key is in the same directory as the CA certificate on one host"

@@ -244,7 +244,7 @@ func (c *cluster) explainAbsent(m member) []Finding {
 			"what starts it",
 			m.Name, c.label, at)
 		return []Finding{newFinding(Now, h.Name, what,
-			[]lab.Advice{lab.Script("docker ps -a"), lab.Script("systemctl list-units --all '*etcd*'")}, memberDown)}
+			[]lab.Advice{lab.Comment("look for a stopped container, and for a unit:"), lab.Script("systemctl list-units --all '*etcd*'")}, memberDown)}
 	}
 	return nil
 }
@@ -260,7 +260,7 @@ func (c *cluster) explainUnstarted(m member) []Finding {
 		what += ". It counts for the quorum"
 	}
 	fix := []lab.Advice{lab.Comment("unless it is about to start, remove it. On " + s.host.Name + ":"),
-		lab.Script(s.Etcdctl() + login(s) + " member remove " + m.HexID())}
+		lab.Script(s.Etcdctl() + " member remove " + m.HexID())}
 	f := newFinding(Now, "", what, fix, stoppedUnits)
 	if link, isMislisted := c.findMislisted(m); isMislisted {
 		f.What += fmt.Sprintf(". That is the address of %s, whose etcd has the peer URL %s", link.To, link.Instead)

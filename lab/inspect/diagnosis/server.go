@@ -197,7 +197,7 @@ func (c *cluster) explainRunning(s server, name string) Finding {
 		return s.explainRemoved(running)
 	case a.Health == survey.Sick && !a.Status.Up:
 		return s.newFinding(Now, name+" reports that it is unhealthy", lab.Comment("with --user, etcdrill can tell why"),
-			lab.Script(s.Etcdctl()+" alarm list"+login(s)))
+			lab.Script(s.Etcdctl()+" alarm list"))
 	case a.Status.Up, a.Health != "":
 		return Finding{}
 	}
@@ -247,7 +247,7 @@ func (c *cluster) explainRefusal(s server, name, running string) Finding {
 	switch a := s.Answer; a.Refusal {
 	case etcd.NeedsLogin:
 		what := name + " is running but requires a user and password, so its state is unknown"
-		return s.newFinding(Unknown, what, lab.Script(s.Etcdctl()+" endpoint status"+login(s)))
+		return s.newFinding(Unknown, what, lab.Script(s.Etcdctl()+" endpoint status"))
 	case etcd.NeedsClient:
 		what := name + " is running but accepts none of the client certificates on its host, so its state is unknown: " + a.Why
 		return s.newFinding(Unknown, what, lab.Comment("query it with a certificate signed by the CA in "+s.HostPath(s.Settings.CA)+":"),
@@ -337,14 +337,6 @@ func (s server) adviseRebuild(serves bool) []lab.Advice {
 	return s.Rejoin()
 }
 
-// login is what etcdctl needs for a cluster with passwords.
-func login(s server) string {
-	if s.Answer.Refusal == etcd.NeedsLogin {
-		return " --user root"
-	}
-	return ""
-}
-
 func explainDisk(s server) []Finding {
 	if s.Size == 0 {
 		return nil
@@ -375,10 +367,13 @@ func (c *cluster) explainAlarms() []Finding {
 			}
 			seen[a] = true
 			// --cluster would ask one member again and again where all advertise 127.0.0.1, as with k0s.
-			f := explainAlarm(a, c.label, s.host.Name, s.Etcdctl()+login(s), s.Answer.Status.Revision)
+			f := explainAlarm(a, c.label, s.host.Name, s.Etcdctl(), s.Answer.Status.Revision)
 			switch {
 			case a == "NOSPACE" && c.serves:
 				f = f.with(FreeSpace)
+			case a == "NOSPACE": // Its commands need a quorum.
+				f.rank = memberDown
+				f.Proposal.Commands = lab.Comments("bring the quorum back first. No space can be freed without it")
 			case a == "CORRUPT" && c.count(isServing) == len(c.voters):
 				f = f.with(Repair)
 			}

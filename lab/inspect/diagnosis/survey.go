@@ -128,6 +128,9 @@ func (s *Survey) test(ctx context.Context, c *cluster, clients *lab.Cluster, o O
 		if x.Stored.WAL && !x.IsReachable() && serving >= 0 {
 			failed[i] = x.findOnly(ctx, clients, clients.Nodes[i], clients.Nodes[serving], o)
 		}
+		if x.hasAlarm() && x.Login == "" && etcd.LacksLogin(ctx, clients, clients.Nodes[i]) { // etcd 3.4 tells its status to anyone.
+			x.Login = "root"
+		}
 		if x.needsTrial() && o.Try != nil {
 			x.Trial = o.Try(ctx, clients.Nodes[i], x.Server)
 			x.Cause = cmp.Or(x.Trial.Cause, x.Cause)

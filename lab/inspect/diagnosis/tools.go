@@ -33,7 +33,7 @@ func (s *Survey) fitToHost(host string, commands []lab.Advice) (fix []lab.Advice
 }
 
 func isForHosts(tool string) bool {
-	return slices.Contains([]string{"chmod", "chown", "df", "du", "findmnt", "fuser", "ip", "ls", "mv", "ss"}, tool)
+	return slices.Contains([]string{"chmod", "chown", "df", "du", "findmnt", "fuser", "ip", "ls", "mv", "ss", "test"}, tool)
 }
 
 func adviseInstalling(tool string) lab.Advice {

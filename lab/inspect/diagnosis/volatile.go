@@ -22,12 +22,12 @@ func (c *cluster) adviseRescue(s server) []lab.Advice {
 	if s.adviseRecoverAll() == nil || !s.Answer.Status.Up {
 		return adviseRescueOnHost(s)
 	}
-	label := c.survey.At.Format("rescued-0102-150405") // No earlier snapshot has it.
+	label := c.survey.At.Format("rescued-0102-150405") // Only the survivors of this survey have it.
 	return []lab.Advice{
 		lab.Comment("save a snapshot now, from the machine on which you run etcdrill:"),
 		lab.Etcdrill("snapshot", "save", "--survivor", "--member", s.host.Name, "--label", label),
 		lab.Comment(s.Volatile.Fix),
-		lab.Comment("afterwards, this uses the snapshot if the other members have less:"),
+		lab.Comment("once all such members are saved and stopped, this uses the best snapshot if the other members have less:"),
 		Recover().With("--snapshot", label),
 	}
 }

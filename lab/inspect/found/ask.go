@@ -52,6 +52,7 @@ func Ask(ctx context.Context, hosts []Host, ways []lab.Host, login lab.Adopt) {
 		var wg sync.WaitGroup
 		for _, s := range hosts[i].Servers {
 			s.typed = survey.ClientFiles{Cert: login.Cert, Key: login.Key}
+			s.Login = login.User
 			wg.Go(func() {
 				if s.PID != 0 && s.Problem == "" {
 					h := fetch(ctx, h, s.listTLSFiles()...)

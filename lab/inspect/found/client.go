@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"github.com/etcdrill/etcdrill/lab"
+	"github.com/etcdrill/etcdrill/lab/etcd"
 	"github.com/etcdrill/etcdrill/lab/etcd/settings"
 	"github.com/etcdrill/etcdrill/lab/inspect/survey"
 )
@@ -37,15 +38,27 @@ func (s *Server) Etcdctl() string {
 		return "etcdctl"
 	}
 	argv := []string{"etcdctl", "--endpoints=" + urls[0]}
-	if s.Supervision.Exec != "" {
-		if strings.HasPrefix(urls[0], "https:") { // Its certificate need not name loopback.
-			argv = append(argv, "--insecure-skip-tls-verify", "--cert="+s.Settings.Cert, "--key="+s.Settings.Key)
-		}
-		return s.Supervision.Exec + " " + lab.Quote(argv)
+	if strings.HasPrefix(urls[0], "https:") {
+		argv = append(argv, s.listTLSFlags()...)
 	}
-	if files := s.ClientFiles(); strings.HasPrefix(urls[0], "https:") && len(files) > 0 {
+	if s.Answer.Refusal == etcd.NeedsLogin || s.Login != "" {
+		argv = append(argv, "--user", cmp.Or(s.Login, "root"))
+	}
+	return strings.TrimSpace(s.Supervision.Exec + " " + lab.Quote(argv))
+}
+
+func (s *Server) listTLSFlags() []string {
+	const unverified = "--insecure-skip-tls-verify"
+	if s.Supervision.Exec != "" { // Its certificate need not name loopback.
+		return []string{unverified, "--cert=" + s.Settings.Cert, "--key=" + s.Settings.Key}
+	}
+	flags := []string{"--cacert=" + s.HostPath(s.Settings.CA)}
+	if s.Settings.CA == "" { // The host may not have the CA of the server's certificate.
+		flags = []string{unverified}
+	}
+	if files := s.ClientFiles(); len(files) > 0 {
 		client := cmp.Or(s.Answer.Client, files[0]) // Those of its manager may not exist.
-		argv = append(argv, "--cacert="+s.HostPath(s.Settings.CA), "--cert="+client.Cert, "--key="+client.Key)
+		flags = append(flags, "--cert="+client.Cert, "--key="+client.Key)
 	}
-	return lab.Quote(argv)
+	return flags
 }

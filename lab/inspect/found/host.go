@@ -141,6 +141,9 @@ type Server struct {
 	Mounts []Mount  `json:"-"`
 	Groups []string `json:"-"`
 
+	// Login is the user as whom etcdctl must log in. It is empty unless one was given, or authentication was seen to be on.
+	Login string `json:",omitempty"`
+
 	supervisor      LogReader
 	hasReadVolatile bool
 	unit            SystemdUnit        // nil if it has none

@@ -53,3 +53,11 @@ func TestAdviceNamesTheCertificateThatWasAccepted(t *testing.T) {
 		t.Errorf("got %s", got)
 	}
 }
+
+func TestAdvisedEtcdctlHasTheLoginAndNoEmptyFlag(t *testing.T) {
+	s := &Server{Manager: &Manager{}, Login: "admin"}
+	s.Settings.ClientURLs = []string{"https://127.0.0.1:2379"}
+	if got := s.Etcdctl(); got != "etcdctl --endpoints=https://127.0.0.1:2379 --insecure-skip-tls-verify --user admin" {
+		t.Errorf("got %s", got)
+	}
+}

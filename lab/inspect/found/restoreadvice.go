@@ -18,12 +18,13 @@ const Stamp = ".$(date +%s)"
 func RestoreByHand() []lab.Advice {
 	return []lab.Advice{
 		lab.Comment("Stop etcd on all members: its unit, or by moving its manifest away. Then on each one, with its own name and peer URL:"),
-		lab.Script("mv {data}/member {data}/member.old" + Stamp),
+		lab.Script("test ! -e {data}/member || mv {data}/member {data}/member.old" + Stamp),
 		lab.Script("etcdutl snapshot restore FILE --data-dir {data}/restored --name {name} --initial-advertise-peer-urls {peer} " +
 			"--initial-cluster {peers} --initial-cluster-token NEW-TOKEN --bump-revision 1000000000 --mark-compacted"),
 		lab.Script("mv {data}/restored/member {data}/ && rmdir {data}/restored"),
 		lab.Script("chown -R --reference={data} {data}/member"),
-		lab.Comment("With a wal-dir, move that away too, and name it with --wal-dir. Start all members when the last one is restored."),
+		lab.Comment("With a wal-dir, move that away too, and name it with --wal-dir. Give that, and a data directory that was " +
+			"missing, to etcd's user with chown -R. Start all members when the last one is restored."),
 	}
 }
 

@@ -2,6 +2,7 @@ package incident
 
 import (
 	"context"
+	"fmt"
 	"slices"
 	"strings"
 	"time"
@@ -127,6 +128,9 @@ func (p *planner) preview(ctx context.Context, request plan.Request) (*Plan, pla
 		result.Revision = op.Decided.Revision
 		result.Keys = op.Decided.Keys
 		result.Exact = op.Decided.Exact
+		if request.Action == plan.RestoreSnapshot {
+			result.Newer = p.describeNewer(ctx, op.Decided.Revision)
+		}
 	case *quorum.RecoverQuorum:
 		if op.Decided().Survivor != nil {
 			seconds *= 2
@@ -144,6 +148,18 @@ func (p *planner) preview(ctx context.Context, request plan.Request) (*Plan, pla
 	offered.Seconds = p.estimate(seconds)
 	offered.Steps = change.ListSteps()
 	return offered, result
+}
+
+// describeNewer is empty unless the cluster's store has data above a revision.
+func (p *planner) describeNewer(ctx context.Context, than int64) string {
+	name, revision, err := backup.FindNewer(ctx, p.e, than)
+	if err != nil {
+		p.e.Note("", "can't tell whether there is a later snapshot: %s", err)
+	}
+	if name == "" {
+		return ""
+	}
+	return fmt.Sprintf("%s (revision %d)", name, revision)
 }
 
 func (p *planner) previewSide(ctx context.Context, keep []string, seconds int) (*Plan, plan.Preview) {

@@ -175,6 +175,9 @@ func (s *script) newRestore(w *world, p *plan.Planner, request plan.Request) (op
 func (w *world) rejoin(side *plan.Side) ([]operation.Step, error) {
 	s := w.survey()
 	request := plan.Request{Action: plan.ReplaceMember, Members: side.Others, Force: true}
+	if side.Grow {
+		request = plan.Request{Action: plan.AddMembers, Members: side.Others, Size: side.Size()}
+	}
 	if side.Rebuild {
 		request = plan.Request{Action: plan.RecoverQuorum, Members: side.Keep}
 		d, err := (&plan.Planner{Cluster: s}).RecoverQuorum(side.Keep)

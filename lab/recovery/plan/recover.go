@@ -72,6 +72,8 @@ type Preview struct {
 
 	Revision, Keys int64
 	Exact          bool // salvaged data has all that the files have
+	// Newer describes a saved snapshot that has a higher revision than the one to restore. It is empty if there is none.
+	Newer string
 }
 
 // Option is a plan that `recover` offers.

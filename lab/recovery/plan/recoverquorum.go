@@ -196,6 +196,10 @@ func (r *recovery) restoreSnapshot(why string) ([]Option, error) {
 		if o.preview.GivesUp {
 			options[i].Caveats = []string{"The cluster goes back to the time of the snapshot."}
 		}
+		if o.preview.Newer != "" {
+			options[i].lossless = ""
+			options[i].Caveats = append(options[i].Caveats, "There is a later snapshot, whose writes this one lacks: "+o.preview.Newer+".")
+		}
 	}
 	return options, err
 }

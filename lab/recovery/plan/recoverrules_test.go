@@ -280,3 +280,10 @@ func TestRecoverOffersEachSourceThatMayHaveMore(t *testing.T) {
 		}
 	}
 }
+
+func TestARestoreNamesALaterSnapshotInsteadOfCallingItsWritesLost(t *testing.T) {
+	c := newRuleCluster("none, none, none")
+	c.Snapshot = "night.db"
+	c.previews[plan.RestoreSnapshot] = plan.Preview{Revision: 2, Keys: 1, Newer: "rescued (revision 4)"}
+	ruletest.Phrases(t)("two snapshots", c.advise(), "later snapshot", "rescued (revision 4)", "!were lost")
+}

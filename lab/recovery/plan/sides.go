@@ -69,7 +69,8 @@ func (p *Planner) ListWays(split survey.Split) (ways []Way) {
 		}
 		way := Way{Keep: side.Hosts, Others: split.Others(i), Empty: written <= 1, Stop: running, Rebuild: true, Members: side.Members}
 		way.LeftOut, way.Outlived = p.findLeftOut(side, way.Others)
-		way.Grow = len(way.LeftOut) > 0 && p.canGrow(side)
+		isOneEmptyStray := way.Empty && len(way.Others) == 1 && side.Serves
+		way.Grow = (len(way.LeftOut) > 0 || isOneEmptyStray) && p.canGrow(side)
 		listsOther := side.Listed > len(side.Hosts)
 		if way.Grow || side.HasQuorum() && len(way.Others) == 1 && listsOther && !p.needsRebuild(side) { // its clients need not wait
 			way.Stop = without(running, side.Hosts...)
@@ -209,9 +210,10 @@ func (p *Planner) mayHaveWrites(r *survey.Record) bool {
 func checkRejoin(list []etcd.Listed, stray *survey.Record) error {
 	for _, m := range list {
 		switch {
+		case !m.Started() && address.SharePort(m.PeerURLs, stray.PeerURLs[:1]): // It was added for the stray.
 		case m.Learner:
 			return lab.Failf("%s could not join again, because member %s is a learner. Promote or remove that first", stray.Name, m.HexID())
-		case !m.Started() && !address.SharePort(m.PeerURLs, stray.PeerURLs[:1]):
+		case !m.Started():
 			return lab.Failf("%s could not join again, because member %s has never started. Remove that first", stray.Name, m.HexID())
 		}
 	}

@@ -306,3 +306,42 @@ func TestOnlyTheSurvivorsLogProvesThatAHostHasNothingOfItsOwn(t *testing.T) {
 	b.force(b.m2)
 	refuses(whole, `"on/m2"`)
 }
+
+// foundAlone starts a member without data as a cluster of its own, as one does whose initial-cluster-state is "new".
+func (b pair) foundAlone(m *lab.Node) {
+	ctx := b.t.Context()
+	b.must(os.RemoveAll(control.MemberDir(m)))
+	b.must(settings.Reconfigure(ctx, m, func(s *settings.Settings) { s.Set("initial-cluster", m.Name+"="+m.Etcd.PeerURL) }))
+	b.must(etcd.Start(ctx, b.Env, m))
+	cli := labtest.Connect(b.t, b.Cluster, m)
+	testenv.Until(b.t, time.Minute, "a read", func(ctx context.Context) error {
+		_, err := cli.Get(ctx, "old")
+		return err
+	})
+}
+
+func TestAnEmptyStrayJoinsWhileTheClusterServes(t *testing.T) {
+	t.Parallel()
+	for _, isAdded := range []bool{false, true} {
+		t.Run(fmt.Sprint("added as a learner: ", isAdded), func(t *testing.T) {
+			t.Parallel()
+			b := upPair(t)
+			b.stop(b.m1, b.m2)
+			b.force(b.m1)
+			if isAdded {
+				_, err := labtest.Connect(t, b.Cluster, b.m1).MemberAddAsLearner(t.Context(), []string{b.m2.Etcd.PeerURL})
+				b.must(err)
+			}
+			b.foundAlone(b.m2)
+			before, err := b.m1.Etcd.State(t.Context())
+			b.must(err)
+
+			b.must(b.pass(b.preview(keep("m1")), func() {}))
+			b.hasTwoVoters()
+			b.Has(t, "old", "1")
+			if after, err := b.m1.Etcd.State(t.Context()); err != nil || after.PID != before.PID {
+				t.Errorf("m1 was restarted: %v", err)
+			}
+		})
+	}
+}

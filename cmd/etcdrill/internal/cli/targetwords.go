@@ -120,6 +120,10 @@ func (a *App) isAccessFlag(cmd *cobra.Command, name string) bool {
 	if flag == nil {
 		return false
 	}
+	isLogin := name == "user" || name == "password-file"
+	if isLogin && a.isOnHosts() && a.hasTyped("user") { // A restore has its own two, with which it also reaches the cluster.
+		return true
+	}
 	group := flag.Annotations[flagGroup]
 	return slices.Contains(group, ExistingFlags) || slices.Contains(group, endpointFlags) && !a.isOnHosts()
 }
