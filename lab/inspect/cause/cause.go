@@ -104,7 +104,16 @@ func (c Cause) describe() string {
 // Fix lists what to do on the host before the member starts. It is
 // empty if the cause is unknown, or in the data. user is the one that etcd runs as, if that is known.
 func (c Cause) Fix(dataDir, user string) []lab.Advice {
-	return slices.Concat(c.fill(c.row().dirFix, dataDir, user), c.FixWithoutDir(dataDir, user))
+	return slices.Concat(c.FixDir(dataDir, user), c.FixWithoutDir(dataDir, user))
+}
+
+// FixDir is the part of Fix that a separate WAL directory needs too.
+func (c Cause) FixDir(dir, user string) []lab.Advice {
+	fix := c.fill(c.row().dirFix, cmp.Or(dir, "DATA-DIR"), user) // An empty name would leave only the slash.
+	if user == "" && len(fix) > 0 {
+		return lab.Comments("where its files are, and with etcd's user: " + fix[0].String())
+	}
+	return fix
 }
 
 // FixWithoutDir is Fix for a member whose data directory doesn't exist.

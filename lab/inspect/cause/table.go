@@ -101,7 +101,7 @@ func table() []row {
 	}, {
 		kind: Permission, fatal: []string{"permission denied", "error listing data dir", "read-only file system"},
 		says:   "it doesn't have permission to use one of its files",
-		dirFix: []lab.Advice{lab.Script("chown -R {owner} {data}")},
+		dirFix: []lab.Advice{lab.Script("chown -R {owner} {data}/")}, // The slash follows a symbolic link.
 		fix:    lab.Comments("if etcd names a key or a certificate, make it readable by {user}. A read-only disk must be remounted"),
 	}, {
 		kind: ClosedParent, // only its host shows it

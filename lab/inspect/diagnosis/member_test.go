@@ -48,6 +48,14 @@ func TestFindingsSayOnlyWhatIsKnownOfMembers(t *testing.T) {
 	s.m3.Cause = cause.Cause{Kind: cause.ClosedParent, Path: "/srv/a b"}
 	check("a closed parent", s.diagnose(), "verdict fail", "chmod a+x '/srv/a b'", "!chown")
 
+	s = newRuleSite().failed(cause.Permission, 3)
+	check("an unknown user", s.diagnose(), "with etcd's user: chown")
+	s.m3.User = "etcd"
+	s.m3.WALDir = "/srv/wal"
+	check("a separate WAL", s.diagnose(), "chown -R etcd: /srv/wal/", "chown -R etcd: /var/lib/etcd/")
+	s.m3.DataDir = ""
+	check("an unknown directory", s.diagnose(), "chown -R etcd: DATA-DIR/")
+
 	s = newRuleSite().through(ByEndpoints)
 	s.report.Samples = []health.Sample{{Member: "m1", Connected: map[string]bool{"2": true}}}
 	check("an endpoint without metrics", s.diagnose(), "verdict pass", "the room in its quota")

@@ -54,6 +54,7 @@ func (p Hosts) discover(ctx context.Context, s *Survey) {
 	s.samplers = slices.Concat(samplers...)
 
 	found.Ask(ctx, s.Hosts, p.Ways, p.Login)
+	wantListedMembers(s.Hosts)
 	onEach(ctx, p.Ways, func(ctx context.Context, i int) { s.Hosts[i].ReadDetails(ctx, p.Ways[i]) })
 	s.Upgrades = ReadUpgrades(ctx, s.Hosts, p.Ways)
 	for i, h := range s.Hosts {
@@ -73,6 +74,15 @@ func wantOnlyCluster(hosts []found.Host) {
 		}
 	}
 	for _, s := range found.ListServers(hosts) {
+		s.Wanted = true
+	}
+}
+
+// wantListedMembers makes stopped units count that don't start at boot, if a running member lists them. Otherwise their logs
+// would stay unread.
+func wantListedMembers(hosts []found.Host) {
+	listed := slices.DeleteFunc(found.ListServers(hosts), func(s *found.Server) bool { return !isListed(hosts, s) })
+	for _, s := range listed {
 		s.Wanted = true
 	}
 }

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"path"
 	"slices"
+	"strings"
 
 	"github.com/etcdrill/etcdrill/lab"
 	"github.com/etcdrill/etcdrill/lab/etcd"
@@ -43,7 +44,7 @@ func (c *cluster) explainServer(s server) []Finding {
 	switch {
 	case !s.isCauseGone():
 	case startsByItself: // its log is recent, and its next start is the better test
-		f.Remedy.Before = s.Cause.Fix(s.DataDir, s.User)
+		f.Remedy.Before = s.fixWithDirs()
 		f.Fix = f.Remedy.Before
 		f = f.proposing(Start, s.adviseStart())
 	default:
@@ -80,7 +81,15 @@ func (s server) fixCause() []lab.Advice {
 	case hasNoData && !s.HasDir:
 		return s.Cause.FixWithoutDir(s.DataDir, s.User)
 	}
-	return s.Cause.Fix(s.DataDir, s.User)
+	return s.fixWithDirs()
+}
+
+func (s server) fixWithDirs() []lab.Advice {
+	fix := s.Cause.Fix(s.DataDir, s.User)
+	if s.Stored.WAL && s.WALDir != "" && !strings.HasPrefix(s.WALDir, s.DataDir+"/") {
+		return slices.Concat(s.Cause.FixDir(s.WALDir, s.User), fix)
+	}
+	return fix
 }
 
 func (s server) newFinding(urgency Urgency, what string, fix ...lab.Advice) Finding {

@@ -97,6 +97,15 @@ func TestASurveyProvesOnlyWhatTheMembersCanShow(t *testing.T) {
 	})
 }
 
+func TestADisabledUnitIsReadOnlyIfItIsAMember(t *testing.T) {
+	s := newRuleSite().stopped(2, 3).change([]int{2, 3}, func(m *found.Server) { m.Wanted = false })
+	s.m3.Cluster = "another"
+	wantListedMembers(s.Hosts)
+	if !s.m2.Wanted || s.m3.Wanted {
+		t.Errorf("the member counts: %t, and the stranger: %t", s.m2.Wanted, s.m3.Wanted)
+	}
+}
+
 func TestAnEndpointIsDownOnlyIfItWasGiven(t *testing.T) {
 	rules := ruletest.Open(t)
 	rules.Mask(`127\.0\.0\.1:\d+`, "ADDRESS")

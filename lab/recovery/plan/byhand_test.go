@@ -168,3 +168,13 @@ func TestCommandsShowOnlyPlannedAdvice(t *testing.T) {
 		t.Errorf("found %d diagnoses, want those of doctor, status and recover", calls)
 	}
 }
+
+func TestNoStartIsAdvisedForOlderDatabasesWhoseLogsAreUnread(t *testing.T) {
+	s := newAdviceSite("up, current, current", "")
+	s.change(func(m *found.Server) { m.Stored.Applied = 15 }, 1)
+	s.change(func(m *found.Server) {
+		m.Log = datadir.Log{}
+		m.Stored.Applied = 11
+	}, 2, 3)
+	ruletest.Phrases(t)("two stale disks", s.advise(), "m2: # don't start it yet", "!systemctl start")
+}

@@ -159,10 +159,10 @@ func (b byHand) hasUnknownData(intact []found.HostedServer) bool {
 // lacksWrites tells that a server's log ends before entries that another server knows to be committed. If a voter has lost its data, it
 // may have acknowledged any entry, so the others' whole logs count.
 func (b byHand) lacksWrites(s found.HostedServer, isAnyLost bool) bool {
-	if !s.HasLog() {
-		return false
-	}
 	return slices.ContainsFunc(b.Servers, func(other found.HostedServer) bool {
+		if !s.HasLog() { // Nothing then shows that a stopped one has more than its database.
+			return !s.Runs() && s.Stored.Applied > 0 && s.Stored.Applied < other.CommittedIndex()
+		}
 		end, own := other.Log.End, s.Log.End
 		isLonger := end.Term > own.Term || end.Term == own.Term && end.Index > own.Index
 		return own.Index < other.CommittedIndex() || isAnyLost && isLonger

@@ -11,7 +11,7 @@ import (
 
 // list has all managers that we know. The first that fits counts.
 func list() []*found.Manager {
-	useEtcdctl := []lab.Advice{lab.Script("{etcdctl} snapshot save /root/etcd.db")}
+	useEtcdctl := []lab.Advice{lab.Script("{etcdctl} snapshot save etcd-$(date +%s).db")} // It would overwrite a fixed name.
 	lookAtPod := []lab.Advice{lab.Script("crictl ps -a --name etcd"), lab.Script("journalctl -u kubelet -n 50")}
 	lookAtUnit := []lab.Advice{lab.Script("journalctl -u {unit} -n 50"), lab.Script("systemctl start {unit}")}
 	renewByHand := lab.Comments("issue a new certificate with your CA, and replace the file. etcd reads it for the next connection")
