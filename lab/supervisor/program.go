@@ -47,6 +47,9 @@ type Member struct {
 	Stopped bool   `json:"stopped,omitempty"` // it did not run when it was adopted
 	Parked  bool   `json:"parked,omitempty"`  // its manifest was kube.ParkedManifest
 
+	// Command is the path by which its unit names Binary, which may be a symbolic link. It is empty if it is unknown.
+	Command string `json:"command,omitempty"`
+
 	// WALDir is on the host. It is empty if the WAL is in the data directory.
 	WALDir string `json:"walDir,omitempty"`
 	// Contained says that it runs in a container, which its unit makes. Without a unit, Container is its name in Docker.

@@ -21,6 +21,8 @@ func TestTheLimitsOfAHost(t *testing.T) {
 	s.report.Samples[0].Size, s.report.Samples[1].Size = 800, 810
 	s.report.Samples[2] = health.Sample{Member: "m3", Size: 900}
 	check("a tenth of the disk, and 80 % of the quota", s, "!m1", "soon m2 []: its database uses 81%", "!m3")
+	s.report.Samples[1].Size = 1000
+	check("a full quota whose alarm was disarmed", s, "verdict fail", "now m2 [FreeSpace]: its database uses 100%")
 	s = newRuleSite()
 	s.h1.Ahead, s.h2.Ahead, s.h3.Ahead = 2*time.Second, -2*time.Second, time.Hour
 	s.h1.Margin, s.h2.Margin = time.Second, time.Second

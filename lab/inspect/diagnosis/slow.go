@@ -206,5 +206,10 @@ func (c *cluster) explainQuota(s server, sample health.Sample) []Finding {
 		return nil
 	}
 	what := fmt.Sprintf("its database uses %d%% of its quota of %s", 100*size/sample.Quota, lab.Bytes(sample.Quota).Rounded())
-	return newWarning(s.host.Name, what, "compact and defragment it, or raise quota-backend-bytes")
+	const fix = "compact and defragment it, or raise quota-backend-bytes"
+	if size < sample.Quota || !c.serves || slices.ContainsFunc(c.servers, server.hasAlarm) {
+		return newWarning(s.host.Name, what, fix)
+	}
+	what += ", so the next put is refused, and raises the NOSPACE alarm"
+	return []Finding{newFinding(Now, s.host.Name, what, append(lab.Comments(fix), s.adviseRecoverAll()...), alarms).with(FreeSpace)}
 }

@@ -154,8 +154,15 @@ func (r *recovery) keepEachSide() (options []Option, err error) {
 		return nil, err
 	}
 
+	var locked []string // caveats about the sides that refuse the login
+	var refusedLogin error
 	for _, way := range r.ListWays(split) {
 		ofSide, err := r.keepSide(way)
+		if errors.As(err, new(OtherLoginError)) {
+			refusedLogin = err
+			locked = append(locked, "To keep the data of "+join(way.Keep)+" instead, give the login that is valid there.")
+			continue
+		}
 		isUseless := lab.VerdictOf(err) == lab.Fail && !slices.ContainsFunc(way.Keep, r.canStart)
 		if err != nil && !isUseless {
 			return nil, err // the other sides alone would be no fair choice
@@ -165,8 +172,21 @@ func (r *recovery) keepEachSide() (options []Option, err error) {
 			options = append(options, o)
 		}
 	}
+	if len(options) == 0 {
+		return nil, refusedLogin
+	}
+	for i, o := range options {
+		options[i].Caveats = slices.Concat(o.Caveats, locked)
+	}
 	return options, nil
 }
+
+// OtherLoginError marks a refusal to continue with data in which the given login is not valid.
+type OtherLoginError struct{ Refusal error }
+
+func (e OtherLoginError) Error() string { return e.Refusal.Error() }
+
+func (e OtherLoginError) Unwrap() error { return e.Refusal }
 
 // warnOfLargerSides is for a majority that has started empty, which looks like the safe choice.
 func warnOfLargerSides(split survey.Split, way Way) (warnings []string) {

@@ -287,3 +287,13 @@ func TestARestoreNamesALaterSnapshotInsteadOfCallingItsWritesLost(t *testing.T) 
 	c.previews[plan.RestoreSnapshot] = plan.Preview{Revision: 2, Keys: 1, Newer: "rescued (revision 4)"}
 	ruletest.Phrases(t)("two snapshots", c.advise(), "later snapshot", "rescued (revision 4)", "!were lost")
 }
+
+func TestASideWithAnotherPasswordDoesNotBlockTheChoiceOfThisOne(t *testing.T) {
+	check := ruletest.Phrases(t)
+	refused := plan.Preview{Refusal: plan.OtherLoginError{Refusal: lab.Failf("it could not log in")}}
+	c := newRuleCluster("up, up, foreign up")
+	c.Previews = map[string]plan.Preview{plan.Request{Action: plan.KeepSide, Members: []string{"m3"}}.Key(): refused,
+		plan.Request{Action: plan.KeepSide, Members: []string{"m1", "m2"}}.Key(): {GivesUp: true}}
+	check("one side", c.show(c.Recover(c.Incident)), "Keep the data of m1, m2", "To keep the data of m3 instead", "!Keep the data of m3")
+	check("both sides", c.previewing(plan.KeepSide, refused).advise(), "could not log in", "!Keep the data")
+}

@@ -10,6 +10,7 @@ import (
 	"github.com/etcdrill/etcdrill/lab/etcd"
 	"github.com/etcdrill/etcdrill/lab/etcd/datadir"
 	"github.com/etcdrill/etcdrill/lab/inspect/survey"
+	"github.com/etcdrill/etcdrill/lab/recovery/plan"
 	"github.com/etcdrill/etcdrill/lab/recovery/state"
 )
 
@@ -45,8 +46,9 @@ func checkOwnLogin(e *lab.Env, users datadir.Users) error {
 		return err
 	}
 	if err := users.CheckClients(e.Cluster, login); err != nil {
-		return lab.Failf("authentication is enabled in the data, and etcdrill could not log in afterwards: %s. Give a user with the "+
+		refusal := lab.Failf("authentication is enabled in the data, and etcdrill could not log in afterwards: %s. Give a user with the "+
 			"root role with `user` and `password-file`", err)
+		return plan.OtherLoginError{Refusal: refusal}
 	}
 	return nil
 }

@@ -292,3 +292,13 @@ func (r *Restore) CheckRoom(ctx context.Context, e *lab.Env, surveyed survey.Rec
 		return survey.ReadTogether(ctx, m, check(m.Etcd.DataDir, known.Free, 2*size+wal), check(m.Host.Dir(), known.FreeForUploads, size))
 	})
 }
+
+// remarkOnForced names the members that lose the setting force-new-cluster, because that can move all their settings.
+func (r *Restore) remarkOnForced(e *lab.Env) {
+	for _, m := range r.targets(e) {
+		if m.Etcd.Runner == nil && settings.Found(m).IsOn(settings.ForceNewCluster) {
+			r.remark(e, "force-new-cluster is turned off for %s. If it is a flag or a variable of a unit, all settings of that unit move to "+
+				"a file in /etc/etcd, which the drop-in settings.conf names. Later changes to the old flags and variables have no effect", m.Name)
+		}
+	}
+}

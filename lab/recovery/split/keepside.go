@@ -5,6 +5,7 @@
 package split
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -13,6 +14,7 @@ import (
 
 	"github.com/etcdrill/etcdrill/lab"
 	"github.com/etcdrill/etcdrill/lab/backup"
+	"github.com/etcdrill/etcdrill/lab/etcd"
 	"github.com/etcdrill/etcdrill/lab/gate"
 	"github.com/etcdrill/etcdrill/lab/inspect/survey"
 	"github.com/etcdrill/etcdrill/lab/operation"
@@ -77,7 +79,7 @@ func (k *KeepSide) PlanOn(ctx context.Context, reader *survey.Reader) (offered g
 		return offered, err
 	}
 
-	if err := k.checkHolds(ctx, e); err != nil {
+	if err := cmp.Or(k.checkLogin(ctx, e), k.checkHolds(ctx, e)); err != nil {
 		return offered, err
 	}
 
@@ -113,6 +115,15 @@ func countLoss(side plan.Side) *gate.Count {
 		return nil
 	}
 	return &gate.Count{Writes: side.Own.Writes, Text: side.Own.String()}
+}
+
+// checkLogin is for a side that keeps serving. restore.Precheck tests one that is rebuilt.
+func (k *KeepSide) checkLogin(ctx context.Context, e *lab.Env) error {
+	m, err := e.Node(k.Keep[0])
+	if err != nil || k.side.Rebuild || !etcd.RefusesPassword(ctx, e.Cluster, m) {
+		return err
+	}
+	return plan.OtherLoginError{Refusal: lab.Failf("%s refuses the password. Give the one that is valid there with `password-file`", m.Name)}
 }
 
 // checkHolds is for the members that the second part will restart, whose steps are not known yet.

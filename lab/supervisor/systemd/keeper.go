@@ -22,6 +22,9 @@ func (Supervisor) Adopt(s *found.Server, m *supervisor.Member) (string, error) {
 		return "", fmt.Errorf("unit %s doesn't show where its etcd binary is: start it, or leave this host out of the host list", s.Unit)
 	}
 	m.Enabled = s.Enabled
+	if s.OnDisk != nil {
+		m.Command = s.OnDisk.Binary
+	}
 	return s.Unit, nil
 }
 

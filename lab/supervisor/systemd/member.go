@@ -105,8 +105,9 @@ func (u *foundEtcd) planSettings(now []byte) (c settingsChange, err error) {
 		return c, err
 	}
 	if !u.wasPod || len(flags) > 0 { // the unit of one that was a Pod names the file
+		command := cmp.Or(u.found.Command, u.found.Binary) // An upgrade may point that link at another release.
 		c.unit = fmt.Appendf(nil, "# etcdrill has changed the settings of this member. etcd now ignores its flags and variables.\n"+
-			"[Service]\nExecStart=\nExecStart=%s\n", strings.Join(append([]string{u.found.Binary, "--config-file", c.file}, flags...), " "))
+			"[Service]\nExecStart=\nExecStart=%s\n", strings.Join(append([]string{command, "--config-file", c.file}, flags...), " "))
 	}
 	return c, nil
 }

@@ -10,6 +10,7 @@ import (
 
 	"github.com/etcdrill/etcdrill/lab"
 	"github.com/etcdrill/etcdrill/lab/etcd/settings"
+	"github.com/etcdrill/etcdrill/lab/inspect/found"
 	"github.com/etcdrill/etcdrill/lab/supervisor"
 )
 
@@ -22,7 +23,10 @@ func TestSettingsOfFoundUnit(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	u := &foundEtcd{unit: unit{name: "etcd.service"}, found: &supervisor.Member{Start: config, Binary: "/usr/local/bin/etcd"}}
+	u := &foundEtcd{unit: unit{name: "etcd.service"}, found: &supervisor.Member{Start: config, Binary: "/opt/etcd-3.5/etcd"}}
+	if _, err := (Supervisor{}).Adopt(&found.Server{OnDisk: &found.Server{Binary: "/usr/local/bin/etcd"}}, u.found); err != nil {
+		t.Fatal(err)
+	}
 	found := settings.Found(&lab.Node{Etcd: lab.Etcd{Started: config.All}})
 	plan := func(s settings.Settings) settingsChange {
 		t.Helper()
