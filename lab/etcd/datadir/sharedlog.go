@@ -66,6 +66,14 @@ func (l Log) Shared(other Log) (index uint64, known bool) {
 	return last, first <= last
 }
 
+// FollowsUpTo is the end of the log, or the last entry before it is seen to differ from another log.
+func (l Log) FollowsUpTo(other Log) uint64 {
+	if shared, known := l.Shared(other); known && shared < min(l.End.Index, other.End.Index) {
+		return shared
+	}
+	return l.End.Index
+}
+
 // parted finds the first and the last entry that differ in two logs, of those that were read of both.
 // Logs that have parted may continue with the same entries: etcd compares only terms and indexes.
 // Without a difference, from is behind to.

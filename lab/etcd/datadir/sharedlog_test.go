@@ -24,3 +24,13 @@ func TestShared(t *testing.T) {
 		}
 	}
 }
+
+func TestALongerLogWithOtherEntriesLacksThoseOfTheShorterOne(t *testing.T) {
+	log := func(end uint64, sums ...uint64) Log { return Log{End: Position{Term: 2, Index: end}, sums: sums} }
+	written := log(8, 6, 7, 8)
+	for want, l := range map[uint64]Log{6: log(9, 6, 70, 80, 90), 7: log(7, 6, 7), 9: log(9, 6, 7, 8, 9), 20: log(20, 19, 20)} {
+		if got := l.FollowsUpTo(written); got != want {
+			t.Errorf("%v follows up to %d, want %d", l.sums, got, want)
+		}
+	}
+}

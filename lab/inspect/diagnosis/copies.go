@@ -116,6 +116,7 @@ func (c *cluster) explainNewer(x stored) Finding {
 	what := "a copy that no member uses may have writes that the members lack: " + c.describeCopy(x)
 	fix := append(lab.Comments("if it was set aside on purpose, pack it into an archive. If not, restore it or make a snapshot of it"),
 		x.on.adviseRecoverAll()...)
+	fix = append(fix, lab.Comment("for a snapshot, with a copy of etcdrill on "+x.on.host.Name+":"))
 	fix = append(fix, lab.OnHost("etcdrill", "salvage", x.Member, "--save", "FILE"))
 	f := newFinding(Soon, "", what, fix, splitBrain)
 	if c.isEmpty() || !c.serves && c.split == nil {

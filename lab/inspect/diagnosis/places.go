@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"github.com/etcdrill/etcdrill/lab"
+	"github.com/etcdrill/etcdrill/lab/address"
 	"github.com/etcdrill/etcdrill/lab/inspect/found"
 	"github.com/etcdrill/etcdrill/lab/inspect/survey"
 	"github.com/etcdrill/etcdrill/lab/supervisor/supervisors"
@@ -54,7 +55,7 @@ func (p Hosts) discover(ctx context.Context, s *Survey) {
 	s.samplers = slices.Concat(samplers...)
 
 	found.Ask(ctx, s.Hosts, p.Ways, p.Login)
-	wantListedMembers(s.Hosts)
+	s.wantDisabledMembers()
 	onEach(ctx, p.Ways, func(ctx context.Context, i int) { s.Hosts[i].ReadDetails(ctx, p.Ways[i]) })
 	s.Upgrades = ReadUpgrades(ctx, s.Hosts, p.Ways)
 	for i, h := range s.Hosts {
@@ -78,13 +79,30 @@ func wantOnlyCluster(hosts []found.Host) {
 	}
 }
 
-// wantListedMembers makes stopped units count that don't start at boot, if a running member lists them. Otherwise their logs
-// would stay unread.
-func wantListedMembers(hosts []found.Host) {
-	listed := slices.DeleteFunc(found.ListServers(hosts), func(s *found.Server) bool { return !isListed(hosts, s) })
-	for _, s := range listed {
-		s.Wanted = true
+// wantDisabledMembers makes stopped units count that don't start at boot, if their clusters still need them. Otherwise their
+// data would stay unread.
+func (s *Survey) wantDisabledMembers() {
+	all := s.listServers()
+	needed := slices.DeleteFunc(slices.Clone(all), func(x server) bool { return !isListed(s.Hosts, x.Server) && !x.isMissedBy(all) })
+	for _, x := range needed {
+		x.Wanted = true
 	}
+}
+
+// isMissedBy tells that the server has data, and that its peers don't serve. They may have lost the member list that names it.
+func (s server) isMissedBy(all []server) bool {
+	hasPeer := false
+	for _, other := range all {
+		tookItsPlace := other.host == s.host && address.SharePort(other.Settings.AdvertisedPeerURLs(), s.Settings.AdvertisedPeerURLs())
+		switch {
+		case !other.Wanted:
+		case tookItsPlace, s.isRelated(other) && other.Answer.Serves():
+			return false
+		case s.isRelated(other):
+			hasPeer = true
+		}
+	}
+	return hasPeer && s.Data == survey.Present
 }
 
 // Nodes are those of a cluster that a driver has opened. The host of a member that has a leader is not read at all.

@@ -100,9 +100,17 @@ func TestASurveyProvesOnlyWhatTheMembersCanShow(t *testing.T) {
 func TestADisabledUnitIsReadOnlyIfItIsAMember(t *testing.T) {
 	s := newRuleSite().stopped(2, 3).change([]int{2, 3}, func(m *found.Server) { m.Wanted = false })
 	s.m3.Cluster = "another"
-	wantListedMembers(s.Hosts)
+	s.wantDisabledMembers()
 	if !s.m2.Wanted || s.m3.Wanted {
 		t.Errorf("the member counts: %t, and the stranger: %t", s.m2.Wanted, s.m3.Wanted)
+	}
+
+	s = newRuleSite().stopped(1).wiped(2, 3)
+	s.m1.Wanted = false
+	s.m1.Data = survey.Present
+	s.wantDisabledMembers()
+	if !s.m1.Wanted {
+		t.Error("the only member with data doesn't count")
 	}
 }
 

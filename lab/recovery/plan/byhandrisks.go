@@ -156,7 +156,7 @@ func (b byHand) hasUnknownData(intact []found.HostedServer) bool {
 	return slices.ContainsFunc(b.Voters, isHidden) || len(b.where(func(s found.HostedServer) bool { return s.Unmounted != "" })) > 0
 }
 
-// lacksWrites tells that a server's log ends before entries that another server knows to be committed. If a voter has lost its data, it
+// lacksWrites tells that a server's log doesn't have entries that another server knows to be committed. If a voter has lost its data, it
 // may have acknowledged any entry, so the others' whole logs count.
 func (b byHand) lacksWrites(s found.HostedServer, isAnyLost bool) bool {
 	return slices.ContainsFunc(b.Servers, func(other found.HostedServer) bool {
@@ -165,6 +165,6 @@ func (b byHand) lacksWrites(s found.HostedServer, isAnyLost bool) bool {
 		}
 		end, own := other.Log.End, s.Log.End
 		isLonger := end.Term > own.Term || end.Term == own.Term && end.Index > own.Index
-		return own.Index < other.CommittedIndex() || isAnyLost && isLonger
+		return s.Log.FollowsUpTo(other.Log) < other.CommittedIndex() || isAnyLost && isLonger
 	})
 }

@@ -10,6 +10,7 @@ import (
 	"github.com/etcdrill/etcdrill/lab/etcd/datadir"
 	"github.com/etcdrill/etcdrill/lab/inspect/diagnosis"
 	"github.com/etcdrill/etcdrill/lab/inspect/found"
+	"github.com/etcdrill/etcdrill/lab/inspect/survey"
 )
 
 // Incident is what `recover` knows beside the members' records, and what it was asked.
@@ -242,6 +243,10 @@ func (r *recovery) follow(remedy diagnosis.Remedy) ([]Option, error) {
 		return r.keepEachSide()
 	case diagnosis.Salvage:
 		return r.salvageAll(remedy.Sources)
+	}
+	hasKeys := func(m *survey.Record) bool { return m.Revision() > 1 }
+	if slices.ContainsFunc(r.Records.WithData(), hasKeys) { // The findings have missed a member.
+		return r.recoverQuorum()
 	}
 	return r.restoreSnapshot(noData)
 }

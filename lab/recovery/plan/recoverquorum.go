@@ -31,6 +31,8 @@ func (r *recovery) recoverQuorum() ([]Option, error) {
 		return r.restoreSnapshot("none of these hosts has data. If any other member's host is left, add it")
 	case err != nil:
 		return nil, err
+	case d.Majority != nil && r.Records.WithData().AreEmpty(): // A supervisor may have restarted them after their data was deleted.
+		return r.addSnapshot(r.startMajority(*d.Majority))
 	case d.Majority != nil:
 		return r.startMajority(*d.Majority)
 	case d.Salvage != nil:
@@ -55,7 +57,12 @@ func (r *recovery) startMajority(majority Majority) ([]Option, error) {
 	case len(able.Where((*survey.Record).Runs)) == len(able):
 		return nil, lab.Failf("a majority has its data and is running, so no data is replaced. If its members have just started, try again")
 	}
+	var caveats []string
+	if able.AreEmpty() {
+		caveats = []string{"Their databases have never held a key."}
+	}
 	return r.offer(Option{
+		Caveats: caveats,
 		Request: Request{Action: RecoverQuorum, OnlyStarts: true},
 		Summary: "Start the stopped members. A majority still has its data" + r.describeOwners(),
 	})

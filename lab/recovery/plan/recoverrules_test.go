@@ -297,3 +297,17 @@ func TestASideWithAnotherPasswordDoesNotBlockTheChoiceOfThisOne(t *testing.T) {
 	check("one side", c.show(c.Recover(c.Incident)), "Keep the data of m1, m2", "To keep the data of m3 instead", "!Keep the data of m3")
 	check("both sides", c.previewing(plan.KeepSide, refused).advise(), "could not log in", "!Keep the data")
 }
+
+func TestASnapshotIsOfferedBesideTheStartOfEmptyMembers(t *testing.T) {
+	c := newRuleCluster("current, current, current").withSnapshot()
+	for _, r := range c.Records {
+		r.Stored.Revision = 1
+	}
+	ruletest.Phrases(t)("restarted empty", c.advise(), "[restore recover-quorum]", "never held a key")
+}
+
+func TestNoMemberWithDataIsCalledLostForLackOfAFinding(t *testing.T) {
+	c := newRuleCluster("current, none, none")
+	c.Findings = nil
+	ruletest.Phrases(t)("a missed survivor", c.finding(diagnosis.Remedy{Kind: diagnosis.Restore}).advise(), "[recover-quorum]")
+}
