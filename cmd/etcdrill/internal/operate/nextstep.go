@@ -29,8 +29,11 @@ func findCause(findings []diagnosis.Finding) (diagnosis.Finding, bool) {
 	return diagnosis.Finding{}, false
 }
 
-// listFix leaves out the advice to run recover.
+// listFix leaves out the advice to run recover, unless it ends the steps of a warning. No "Next:" follows those.
 func listFix(f diagnosis.Finding) []lab.Advice {
+	if last := len(f.Fix) - 1; !isUrgent(f) && last > 0 && f.Fix[last].Equal(diagnosis.Recover()) {
+		return f.Fix
+	}
 	return slices.DeleteFunc(slices.Clone(f.Fix), diagnosis.Recover().Equal)
 }
 

@@ -95,3 +95,14 @@ func TestAdviceHasTheTypedFlagsButNoPassword(t *testing.T) {
 		t.Errorf("a plan has %q, and a note %q", plan, &said)
 	}
 }
+
+func TestTheStepsOfAWarningKeepTheirLastCommand(t *testing.T) {
+	f := diagnosis.Finding{Urgency: diagnosis.Soon, Fix: []lab.Advice{lab.Comment("stop it, and then:"), diagnosis.Recover()}}
+	if got := listFix(f); len(got) != 2 {
+		t.Errorf("a warning has %s", got)
+	}
+	f.Urgency = diagnosis.Now
+	if got := listFix(f); len(got) != 1 {
+		t.Errorf("an urgent finding has %s", got)
+	}
+}
