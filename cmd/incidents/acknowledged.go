@@ -52,12 +52,13 @@ func (o observation) listStoring(batch string) (hosts []string) {
 
 func (o observation) shows(i item) bool { return o.some(func(m member) bool { return m.has(i) }) }
 
-// defersWrites tells that its writes can't be checked yet: the members have died of the disaster right after them, and
-// nothing was done since. The next command answers for them.
+// defersWrites tells that its writes can't be checked yet: no member has shown its keys since, as after a crash or when a login
+// lacks a quorum, and nothing was done. The next command answers for them.
 func (c command) defersWrites() bool {
-	answers := func(m member) bool { return m.id != 0 }
-	onlyLooks := c.name != "" && !c.plan.isConfirmed()
-	return onlyLooks && !c.before.some(answers) && !c.after.some(answers)
+	showsKeys := func(m member) bool { return m.serves || len(m.items) > 0 }
+	isRefused := strings.Contains(c.output, "nothing was changed") // findSilentChange tests that claim.
+	onlyLooks := c.name != "" && (!c.plan.isConfirmed() || isRefused)
+	return onlyLooks && !c.before.some(showsKeys) && !c.after.some(showsKeys)
 }
 
 // findLost finds what no member has any more.

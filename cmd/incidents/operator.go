@@ -154,10 +154,14 @@ func (c chore) isNamedBy(f finding) bool {
 	return namesHost && c.cause.MatchString(f.text)
 }
 
-// follow runs the commands of a finding as they are printed. Its own script takes the place of the first line for people.
+// follow runs the commands of a finding as they are printed. Its own script takes the place of the first line for people,
+// but comes after a snapshot that the finding asks for.
 func (c chore) follow(f finding) (script string) {
 	own := c.script + "\n"
 	for _, line := range f.fix {
+		if strings.HasPrefix(line, "# save a snapshot") || strings.HasPrefix(line, "etcdrill recover ") { // The operator runs that next.
+			continue
+		}
 		if strings.HasPrefix(line, "#") {
 			script += own
 			own = ""

@@ -110,10 +110,11 @@ func (c command) findDown() verdict {
 	return verdict{}
 }
 
-// isHalfway tells that advice has stopped a member that never held a key, as it must before the disk with the data is
-// mounted. The advice goes on with recover, so judgeEnd decides whether the member is left down.
+// isHalfway tells that advice has stopped a member that never held a key, or that the others can do without, as it must
+// before the disk with the data is mounted. The advice goes on with recover, so judgeEnd decides whether the member is left down.
 func (c command) isHalfway(was, now member) bool {
-	return c.name == "" && was.revision == 1 && now.pid == ""
+	isSpared := slices.Contains(c.causes, "disk-not-mounted") && c.after.serves()
+	return c.name == "" && now.pid == "" && (was.revision == 1 || isSpared)
 }
 
 // retires tells that the confirmed plan has stopped a member for good.
@@ -245,6 +246,9 @@ func (c command) findWrongHealth() verdict {
 
 // findWrongCause finds a cause that this incident doesn't have.
 func (c command) findWrongCause() verdict {
+	if c.name == "help" { // The examples in the manual are about other clusters.
+		return verdict{}
+	}
 	has := func(causes ...string) bool {
 		return slices.ContainsFunc(causes, func(cause string) bool { return slices.Contains(c.causes, cause) })
 	}
