@@ -171,7 +171,8 @@ func TestCauseComesFirst(t *testing.T) {
 				h.Servers[0].Members[2].PeerURLs = []string{"http://etcd3:2380"}
 			}
 			hs[0].Names, hs[0].Reached["http://etcd3:2380"] = map[string]string{"etcd3": "10.0.0.3"}, found.Closed
-		}, "now m3: member m3 of etcd is not running, as far as etcdrill can tell: nothing answers at http://etcd3:2380", "systemctl list-units", "", "inventory"},
+		}, "now m3: member m3 of etcd is not running, as far as etcdrill can tell: nothing answers at http://etcd3:2380",
+			"systemctl list-units", "", "inventory"},
 		"one stopped": {func(hs []found.Host) { stop(hs, "fatal: bad flag", 0) }, "now m1: etcd is not running (static Pod /etc/kubernetes/manifests/etcd.yaml). Its log ends with: fatal: bad flag", "crictl", "", "without data"},
 		"kubelet stopped": {func(hs []found.Host) {
 			hs[1].StoppedUnits = []string{"kubelet.service"}

@@ -243,8 +243,8 @@ func (c *cluster) explainAbsent(m member) []Finding {
 		what := fmt.Sprintf("member %s of %s is not running, as far as etcdrill can tell: nothing answers at %s, and nothing shows "+
 			"what starts it",
 			m.Name, c.label, at)
-		return []Finding{newFinding(Now, h.Name, what,
-			[]lab.Advice{lab.Comment("look for a stopped container, and for a unit:"), lab.Script("systemctl list-units --all '*etcd*'")}, memberDown)}
+		search := []lab.Advice{lab.Comment("look for a stopped container, and for a unit:"), lab.Script("systemctl list-units --all '*etcd*'")}
+		return []Finding{newFinding(Now, h.Name, what, search, memberDown)}
 	}
 	return nil
 }
