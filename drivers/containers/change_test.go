@@ -27,7 +27,7 @@ func TestAMemberRunsAgainOrTheScreenSaysHowToReleaseIt(t *testing.T) {
 	for _, cycle := range []func(context.Context, *fakeSite) error{repair, runDrill} {
 		holdtest.Run(t, func(t *testing.T, outage *holdtest.Outage) holdtest.Subject {
 			s := newFakeSite(t, 1)
-			s.first.outage = outage
+			s.first.underLock(func() { s.first.outage = outage })
 			port := httptest.NewServer(nil)
 			t.Cleanup(port.Close)
 			s.members[0].last.server.Settings.PeerURLs = []string{port.URL}
@@ -50,7 +50,7 @@ func TestADrillReleasesAMemberWhoseStateIsUnknown(t *testing.T) {
 	s := newFakeSite(t, 1)
 	hit := &drilled{service: s.service}
 	must(t, hit.Stop(t.Context()))
-	s.first.refusals["State"] = errors.New("the set has changed")
+	s.first.refuse("State", errors.New("the set has changed"))
 	if err := hit.giveBack(t.Context()); err != nil || s.first.state.Held {
 		t.Errorf("it is still held: %v", err)
 	}

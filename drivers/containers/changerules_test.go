@@ -110,12 +110,12 @@ func TestAHoldLastsAsLongAsItsOperation(t *testing.T) {
 	p.writeJournal(time.Now(), "end")
 	rules.Check("what a finished one has stopped stays so", p.outcome(p.site.Leave(ctx)), "ok; held true")
 
-	p.state = supervisor.ContainerState{Running: true}
+	p.setState(supervisor.ContainerState{Running: true})
 	_, service = p.openChange()
-	p.state = supervisor.ContainerState{}
+	p.setState(supervisor.ContainerState{})
 	must(t, service.Stop(ctx))
 	rules.Check("so does what was stopped before", p.refusing("LeaveStopped", p.site.Leave), "not all members", "held true")
-	p.state = supervisor.ContainerState{Retries: true}
+	p.setState(supervisor.ContainerState{Retries: true})
 	p.remove("volume/data")
 	must(t, service.Stop(ctx))
 	p.giveData()
@@ -127,7 +127,7 @@ func TestAHoldLastsAsLongAsItsOperation(t *testing.T) {
 }
 
 func (p *rulePlatform) restart() (*lab.Cluster, lab.Service) {
-	p.state = supervisor.ContainerState{Running: true}
+	p.setState(supervisor.ContainerState{Running: true})
 	return p.openChange()
 }
 
@@ -141,20 +141,20 @@ func TestAStartPreparesTheVolumeForItsScript(t *testing.T) {
 	rules.Check("the end of its log", ruletest.Show(service.Log(ctx, 100)), " 3 lines")
 	rules.Check("one that runs needs no start", p.refusing("Hold", service.Start), "ok")
 	rules.Sweep("a start from a crash loop", func(calls *ruletest.Calls) any {
-		p.calls = calls
-		p.state = supervisor.ContainerState{Retries: true}
+		p.record(calls)
+		p.setState(supervisor.ContainerState{Retries: true})
 		return p.outcome(service.Start(ctx))
 	}, "Hold; Release; Inspect")
-	p.state = supervisor.ContainerState{Running: true, Held: true}
+	p.setState(supervisor.ContainerState{Running: true, Held: true})
 	p.setVariable("ETCD_INITIAL_CLUSTER_STATE=new")
 	rules.Check("one that is being held", p.outcome(service.Start(ctx)), "ok; held false")
 	rules.Check("newer charts need no ID", p.read("volume/data/member_id"), "no such file")
 	rules.Check("it counts as running", state(), "Running:true")
-	p.state = supervisor.ContainerState{Retries: true, Restarts: 6}
+	p.setState(supervisor.ContainerState{Retries: true, Restarts: 6})
 	rules.Check("through one restart", state(), "Running:true", "Restarts:Pod")
-	p.state.Restarts = 7
+	p.underLock(func() { p.state.Restarts = 7 })
 	rules.Check("but not two", state(), "!Running")
-	p.state = supervisor.ContainerState{}
+	p.setState(supervisor.ContainerState{})
 	rules.Check("nor if nothing restarts it", state(), "{Exit:its container ended}")
 	for _, script := range []string{"length=$1", "member_removal.log", "chown -hRH"} {
 		rules.Check("it stays held if a script fails: "+script, p.refusing(script, service.Start), "error:", "held true")
@@ -202,7 +202,7 @@ func TestADrillInContainersLeavesNoTrace(t *testing.T) {
 	rules.Check("a revival", checkSteps(lab.Step{Kind: "break", Name: "crash", Args: &struct{ Revived bool }{true}}), "leave out")
 	rules.Check("other settings", checkSteps(lab.Step{Kind: "do", Name: "start", Args: &struct{ State string }{"new"}}), "doesn't edit")
 	rules.Sweep("a crash", func(calls *ruletest.Calls) any {
-		p.calls = calls
+		p.record(calls)
 		return checkSteps(crash, start)
 	}, "Check; List; CheckFaults.")
 
@@ -238,14 +238,14 @@ func TestADrillInContainersLeavesNoTrace(t *testing.T) {
 	c, err := d.Up(ctx, "", spec)
 	must(t, err)
 	service := c.Nodes[0].Etcd
-	p.state = supervisor.ContainerState{Held: true}
+	p.setState(supervisor.ContainerState{Held: true})
 	rules.Check("the hold of somebody else stays", p.outcome(d.services[0].giveBack(ctx)), "held true")
 	rules.Check("no pause", service.Signal(ctx, "STOP"), "ignores such signals")
 	rules.Check("no crash without a process", service.Signal(ctx, "KILL"), "is not running")
 	rules.Check("a stop needs none", service.Stop(ctx), "ok")
 	rules.Sweep("a crash is checked first", func(calls *ruletest.Calls) any {
-		p.calls = calls
-		p.state = supervisor.ContainerState{Running: true}
+		p.record(calls)
+		p.setState(supervisor.ContainerState{Running: true})
 		return p.outcome(service.Signal(ctx, "KILL"))
 	}, "CheckHold; Crash")
 	rules.Check("a refused release", p.refusing("Release", d.services[0].giveBack), "To release it")

@@ -46,7 +46,8 @@ func TestAnUnreadableRecordReleasesNothing(t *testing.T) {
 
 	check("one that was read is no worry", s.reportUnreadHolds(ctx), "false")
 	s.members[0].last = reading{}
-	s.first.state.Held, s.first.refusals["State"] = false, io.EOF
+	s.first.setState(supervisor.ContainerState{})
+	s.first.refuse("State", io.EOF)
 	check("an unknown one may be held", s.reportUnreadHolds(ctx), "true")
 	check("it is not taken for settled", ruletest.Show(s.members[0].awaitFinalEtcd(ctx, 0)), "EOF")
 }

@@ -41,6 +41,7 @@ type fakeContainer struct {
 	inspection      supervisor.Inspection
 	outage          *holdtest.Outage
 
+	// A closed etcd client may still be dialling, and a failed dial reads the state. So tests change these only under the lock.
 	mu       sync.Mutex
 	state    supervisor.ContainerState
 	calls    *ruletest.Calls
@@ -55,16 +56,32 @@ func (c *fakeContainer) replica() supervisor.Replica {
 	return supervisor.Replica{Name: c.name, Container: c, Tool: c, Faults: c}
 }
 
+func (c *fakeContainer) underLock(edit func()) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	edit()
+}
+
+func (c *fakeContainer) setState(state supervisor.ContainerState) {
+	c.underLock(func() { c.state = state })
+}
+func (c *fakeContainer) record(calls *ruletest.Calls) { c.underLock(func() { c.calls = calls }) }
+func (c *fakeContainer) refuse(call string, err error) {
+	c.underLock(func() { c.refusals[call] = err })
+}
+
 func (c *fakeContainer) note(call string) error {
+	c.mu.Lock()
+	defer c.mu.Unlock()
 	return cmp.Or(c.calls.Add("%s", call), c.refusals[call])
 }
 
 func (c *fakeContainer) serve(call string, effect func()) error {
-	c.mu.Lock()
-	defer c.mu.Unlock()
 	if err := c.note(call); err != nil {
 		return err
 	}
+	c.mu.Lock()
+	defer c.mu.Unlock()
 	fate := c.outage.Next()
 	if fate != holdtest.Refused {
 		effect()

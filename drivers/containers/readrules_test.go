@@ -40,7 +40,7 @@ func TestAMemberThatCannotBeReachedIsUnknown(t *testing.T) {
 	p, rules := newRulePlatform(t)
 	p.write("ca", "")
 	identify := func(calls *ruletest.Calls) any {
-		p.calls = calls
+		p.record(calls)
 		if err := p.reopen(lab.Adopt{CA: p.dir + "/ca"}).Identify(t.Context()); err != nil {
 			return err
 		}
@@ -51,7 +51,7 @@ func TestAMemberThatCannotBeReachedIsUnknown(t *testing.T) {
 		p.installed = ""
 		return identify(calls)
 	}, "List; Inspect; Uname; Install; Copy; State.")
-	p.refusals["Install"] = io.EOF
+	p.refuse("Install", io.EOF)
 	p.setVariable("ETCD_ROOT_PASSWORD=hush")
 	rules.Check("the next one uploads nothing", identify(nil), "{} running")
 	rules.Check("it has the container's password", p.site.Bare().Spec.Adopt.Password, "hush")
@@ -65,7 +65,7 @@ func TestAMemberThatCannotBeReachedIsUnknown(t *testing.T) {
 	rules.Check("a Pod without a tool", identify(nil), "{Problem:it is pending}")
 	rules.Check("nothing waits for it", p.site.members[0].Connect(t.Context()), "it is pending")
 	rules.Check("it is no empty cluster", ruletest.Show(p.site.Read(t.Context())), "etcd-0: it is pending")
-	p.refusals["Inspect"] = &supervisor.ToolImageError{Image: "x"}
+	p.refuse("Inspect", &supervisor.ToolImageError{Image: "x"})
 	rules.Check("an image that is of no use", identify(nil), "error: can't use the image")
 	rules.Check("a certificate without a key", p.reopen(lab.Adopt{Cert: "/c"}).Identify(t.Context()), "expected both")
 	rules.Check("files that are no pair", p.reopen(lab.Adopt{Cert: p.dir + "/ca", Key: p.dir + "/ca"}).Identify(t.Context()), "--cert, --key")
@@ -97,14 +97,14 @@ func TestAMemberIsReadFromItsPortAndItsVolume(t *testing.T) {
 	p.write("volume/data/member_id", "b")
 	rules.Check("its marker is another's", p.describeSeen(), "ID of another member", "write a into")
 	p.write("volume/data/member_id", "")
-	p.state = supervisor.ContainerState{Retries: true}
+	p.setState(supervisor.ContainerState{Retries: true})
 	rules.Check("its marker is empty", p.describeSeen(), "is empty", "in a restart loop", "etcdrill recover")
-	p.state = supervisor.ContainerState{Held: true}
+	p.setState(supervisor.ContainerState{Held: true})
 	p.inspection.Command.Argv = []string{"etcd"}
 	rules.Check("only a script reads markers", p.describeSeen()+readOrigin(), "{} stopped", "joined false")
 
 	p.inspection.Command.Argv = []string{"/run.sh"}
-	p.state = supervisor.ContainerState{Running: true}
+	p.setState(supervisor.ContainerState{Running: true})
 	p.remove("volume/data/member")
 	rules.Check("its files were deleted", p.describeSeen(), "its files were deleted", "!Notes")
 	p.inspection.Command.Mounts = []found.Mount{{Host: p.dir + "/volume/data", Inside: "/bitnami/etcd/data"}}
@@ -133,9 +133,9 @@ func TestAMemberIsDialledAtItsOwnPorts(t *testing.T) {
 	rules.Check("another one", listens("127.0.0.1:88888"), "known false")
 	m.last.server.Settings.PeerURLs = []string{"http://127.0.0.1:77777"}
 	rules.Check("an error while it runs", listens("127.0.0.1:99999"), "known false")
-	p.state.Running = false
+	p.underLock(func() { p.state.Running = false })
 	rules.Check("a stopped container has no ports", listens("127.0.0.1:99999"), "listens false, known true")
-	p.refusals["State"] = io.EOF
+	p.refuse("State", io.EOF)
 	rules.Check("unless that is unknown", listens("127.0.0.1:99999"), "known false")
 
 	run := func(argv ...string) string {
@@ -218,6 +218,6 @@ func TestAForwardUsesOnlyCertificatesForClients(t *testing.T) {
 	p.machines = []lab.Platform{{OS: "linux", Arch: "s390x"}, {OS: "linux", Arch: runtime.GOARCH}}
 	rules.Check("wrong flags", forward(), "expected both")
 	rules.Check("a missing binary is said early", p.said, "etcdrill-linux-s390x", "!"+runtime.GOARCH)
-	p.refusals["Forward"] = io.EOF
+	p.refuse("Forward", io.EOF)
 	rules.Check("an error is not an empty set", forward(), "error: EOF")
 }

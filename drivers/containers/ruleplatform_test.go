@@ -133,9 +133,9 @@ func (p *rulePlatform) outcome(results ...any) string {
 // refusing runs a function while one call of the platform, or each script with that text, fails.
 func (p *rulePlatform) refusing(call string, run func(context.Context) error) string {
 	p.write("refused", call)
-	p.refusals[call] = lab.Failf("refused")
+	p.refuse(call, lab.Failf("refused"))
 	defer p.write("refused", "")
-	defer clear(p.refusals)
+	defer p.underLock(func() { clear(p.refusals) })
 	return p.outcome(run(p.t.Context()))
 }
 

@@ -51,9 +51,9 @@ func TestOnlyARepairWaitsForTheRunAfterAFailedSetup(t *testing.T) {
 		m.last.server.Settings.PeerURLs = []string{port.URL}
 		m.wasReleased.Store(wasReleased)
 		s.first.log = setup
-		s.first.state.Retries = true
+		s.first.underLock(func() { s.first.state.Retries = true })
 		s.options.Say = func(string) { // It ends in the first wait, and comes back in the second.
-			s.first.state.Running = !s.first.state.Running
+			s.first.underLock(func() { s.first.state.Running = !s.first.state.Running })
 			s.first.log = setup + final
 		}
 		if look, err := m.lookFinally(t.Context()); err != nil || look.listens != wasReleased {
