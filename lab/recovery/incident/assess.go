@@ -32,6 +32,8 @@ type Assessment struct {
 
 	snapshotUnused string // See plan.Advice.
 	isOutdated     bool   // The reads for its plans contradict those for its findings.
+
+	hasStartedMember bool // It has no plan, and a member that it calls stopped answers by now.
 }
 
 // Assess changes nothing.
@@ -101,6 +103,7 @@ func (r *Recovery) assessCluster(ctx context.Context, bare *lab.Cluster) (*Asses
 	p.findings = slices.DeleteFunc(slices.Clone(a.Findings), func(f diagnosis.Finding) bool { return !f.Concerns(c) })
 	plans, refusal := p.plan(ctx)
 	a.isOutdated = p.isOutdated(ctx, plans, refusal)
+	a.hasStartedMember = len(plans) == 0 && p.hasStartedMember(ctx)
 	if refusal == nil && len(plans) > 0 && r.CheckHosts != nil {
 		refusal = r.CheckHosts(ctx)
 	}

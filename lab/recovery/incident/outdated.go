@@ -23,6 +23,9 @@ const mostReadings = 3
 func (r *Recovery) assessUntilConsistent(ctx context.Context, assess func() (*Assessment, error)) (*Assessment, error) {
 	for reading := 1; ; reading++ {
 		a, err := assess()
+		if err == nil && a.hasStartedMember && reading == 1 {
+			a.isOutdated = true // Only once, because another etcd may be answering at that member's address.
+		}
 		if err != nil || !a.isOutdated {
 			return a, err
 		}
@@ -59,6 +62,18 @@ func (p *planner) isOutdated(ctx context.Context, plans []*Plan, refusal error) 
 		before := p.findSeen(now.Name)
 		return now.Up && now.Leader != "" && before != nil && wasWithoutLeader(before)
 	})
+}
+
+// hasStartedMember tells whether a member answers that the findings call stopped. The planner then sees nothing to repair.
+func (p *planner) hasStartedMember(ctx context.Context) bool {
+	wasStopped := func(name string) bool {
+		before := p.findSeen(name)
+		return before != nil && before.Process() == survey.Stopped
+	}
+	if !slices.ContainsFunc(p.e.Names(), wasStopped) {
+		return false
+	}
+	return slices.ContainsFunc(p.e.Look(ctx), func(now lab.Status) bool { return now.Up && wasStopped(now.Name) })
 }
 
 // wasDown tells that the findings are those of a cluster without a quorum.

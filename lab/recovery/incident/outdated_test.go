@@ -73,3 +73,27 @@ func TestAnOutdatedAssessmentIsRepeatedAndNeverOffered(t *testing.T) {
 		}
 	}
 }
+
+func TestAMemberThatHasStartedBesideAQuorumCausesOneMoreReading(t *testing.T) {
+	for name, c := range map[string]struct {
+		before       survey.Record // stopped by default
+		isUp         bool
+		wantRepeated int
+	}{
+		"it has started":       {isUp: true, wantRepeated: 1},
+		"it is still stopped":  {},
+		"it has run all along": {before: survey.Record{PID: 7}, isUp: true},
+	} {
+		e := &lab.Env{Cluster: &lab.Cluster{Nodes: []*lab.Node{{Name: "m1"}}}}
+		e.Observe = func(context.Context, *lab.Cluster) []lab.Status { return []lab.Status{{Name: "m1", Up: c.isUp}} }
+		p := &planner{e: e, seen: []found.Host{{Name: "m1", Servers: []*found.Server{{Record: c.before}}}}}
+		target := &leftTarget{}
+		r := &Recovery{Target: target, Tell: func(lab.Event) {}}
+		a, err := r.assessUntilConsistent(t.Context(), func() (*Assessment, error) {
+			return &Assessment{hasStartedMember: p.hasStartedMember(t.Context())}, nil
+		})
+		if err != nil || a.Refusal != "" || target.left != c.wantRepeated {
+			t.Errorf("%s: got %+v after %d repetitions: %v", name, a, target.left, err)
+		}
+	}
+}
