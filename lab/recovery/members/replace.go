@@ -39,10 +39,13 @@ func (r *Replace) Decide(ctx context.Context, e *lab.Env, reader *survey.Reader)
 	if err != nil || r.Decided.Out == "" {
 		return err
 	}
-	if in != out {
-		if err := checkNewHosts(ctx, e, r.Decided.Was, []string{in}); err != nil {
-			return err
-		}
+	if in == out {
+		err = r.Decided.Was.RefuseOlderBinaries(ctx, e, []string{in})
+	} else {
+		err = checkNewHosts(ctx, e, r.Decided.Was, []string{in})
+	}
+	if err != nil {
+		return err
 	}
 	return decide.CheckLeaving(ctx, reader, []string{out}, r.Decided.Only)
 }

@@ -12,7 +12,6 @@ import (
 	"github.com/etcdrill/etcdrill/lab/etcd"
 	"github.com/etcdrill/etcdrill/lab/inspect/survey"
 	"github.com/etcdrill/etcdrill/lab/recovery/internal/control"
-	"github.com/etcdrill/etcdrill/lab/versions"
 )
 
 // Cluster is the state of the cluster when an operation was planned. Each step
@@ -41,45 +40,6 @@ func NewToken() string {
 	var b [4]byte
 	rand.Read(b[:]) // never fails
 	return hex.EncodeToString(b[:])
-}
-
-// CheckBinaries refuses new hosts without binaries of the cluster's minor release (FE6, FE50).
-func (s Cluster) CheckBinaries(ctx context.Context, e *lab.Env, names []string) error {
-	nodes, err := control.FindNodes(e.Cluster, names)
-	if err != nil {
-		return err
-	}
-	return lab.Each(nodes, func(_ int, m *lab.Node) error { return s.checkBinary(ctx, e, m) })
-}
-
-func (s Cluster) checkBinary(ctx context.Context, e *lab.Env, m *lab.Node) error {
-	if m.Etcd.Bin == "" {
-		return nil // nothing is on the hosts of a cluster that was adopted read-only
-	}
-	if err := etcd.VerifyCommonFiles(ctx, e.Spec, m); err != nil {
-		return err
-	}
-	if inImage, err := hasImage(ctx, m); err != nil || inImage {
-		return err
-	}
-	version, err := etcd.Release(ctx, e, m, m.Etcd.Bin)
-	if err == nil && versions.Minor(version) != versions.Minor(s.Version) {
-		err = lab.Failf("%s has etcd %s, but the cluster runs %s", m.Name, version, versions.Minor(s.Version))
-	}
-	return err
-}
-
-// hasImage tells that the etcd of a node comes with a container image.
-func hasImage(ctx context.Context, m *lab.Node) (bool, error) {
-	if m.Etcd.Restriction.CanRejoin {
-		return true, nil
-	}
-	process, err := m.Etcd.State(ctx)
-	hasEnded := process.Exit == lab.ContainerEnded
-	if err != nil || hasEnded || m.Etcd.Runner == nil {
-		return hasEnded, err
-	}
-	return m.Etcd.Runner.IsPod(ctx)
 }
 
 // CheckMembers verifies that the member list is one of those in the plan: the list
