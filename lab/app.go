@@ -199,6 +199,49 @@ type Usage struct {
 	Leases      []int64        // that it was granted or has renewed
 	KeptAlive   []int64        // those that it has renewed
 	Silent      map[string]int // silenced connections, by owner
+
+	UsesEtcd       bool
+	UsesKubernetes bool
+	Logins         int // It counts those that have failed, too.
+	// Canceled has the keys of watches that etcd has canceled, unless a later watch covers some of them.
+	Canceled []KeyRange
+	// Requests counts those to etcd, by the RequestSlot in which they were sent.
+	Requests map[int64]int
+}
+
+// KeyRange is a key, or all from Key up to End. As in etcd's API, an End of "\x00" has no limit.
+type KeyRange struct{ Key, End string }
+
+// Overlaps tells whether some key is in both ranges.
+func (r KeyRange) Overlaps(other KeyRange) bool {
+	return r.contains(other.Key) || other.contains(r.Key)
+}
+
+func (r KeyRange) contains(key string) bool {
+	if key == r.Key {
+		return true
+	}
+	return key > r.Key && (key < r.End || r.End == "\x00")
+}
+
+// slotsPerSecond is how finely requests are counted.
+const slotsPerSecond = 10
+
+// RequestSlot is the key of Usage.Requests for a moment.
+func RequestSlot(t time.Time) int64 { return t.UnixNano() / int64(time.Second/slotsPerSecond) }
+
+// RateBefore counts the requests of the second before a moment.
+func (u Usage) RateBefore(t time.Time) (requests int) {
+	for back := range int64(slotsPerSecond) {
+		requests += u.Requests[RequestSlot(t)-back-1]
+	}
+	return requests
+}
+
+// LoginGiver is implemented by Apps whose clients can log in.
+type LoginGiver interface {
+	// GiveLogin enables authentication, and adds a user for a client that Connect has made. Connect then returns its password.
+	GiveLogin(ctx context.Context, client string) error
 }
 
 // ProbeSample is one try of a probe. Times are seconds since the run began.
@@ -242,7 +285,7 @@ type AppReport struct {
 	Exits    []AppExit `json:"exits,omitempty"`       // on its own
 	LeaseTTL float64   `json:"lease_ttl_s,omitempty"` // of its longest lease
 	Log      string    `json:"log,omitempty"`         // its last lines
-	// Last says when etcd last gave it each of the answers AnswerWatch, AnswerCompacted and AnswerLease.
+	// Last says when etcd last gave it each kind of answer, such as AnswerWatch.
 	Last map[string]float64 `json:"last_s,omitempty"`
 }
 
@@ -331,4 +374,7 @@ const (
 	AnswerWatch     = "watch"     // a watch was opened
 	AnswerCompacted = "compacted" // and canceled, because its revision is compacted
 	AnswerLease     = "lease"     // a new lease
+	AnswerRenewal   = "renewal"   // the first renewal of a lease
+	AnswerLogin     = "login"     // a login, also a refused one
+	AnswerRequest   = "request"   // any request; it is recorded at most once a second
 )

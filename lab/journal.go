@@ -42,6 +42,9 @@ const (
 	EventLogGap     = "log-gap"    // a part of a member's log could not be read: Host, Error
 	EventProcess    = "process"    // a process beside etcd changed: Host, Process, Text (StateReady …), Error (why), Seconds ago
 	EventLease      = "lease"      // a lease of Kubernetes changed: Name, Host (that holds it), Text (StateReady …), Error (why), Seconds ago
+	EventKubernetes = "kubernetes" // Text: the version of the API servers
+	EventRestarted  = "restarted"  // a process beside etcd is another one than before the steps: Host, Process
+	EventLate       = "late"       // a check has held after its `within`: Step, Seconds too late
 	EventApp        = "app"        // the state of an application changed: Host (its name), Text (AppRunning …), Error (how it ended)
 	EventAppLog     = "app-log"    // it has printed more: Host, Output (its last lines)
 	EventAppTTL     = "app-ttl"    // it got a longer lease than before: Host, Seconds

@@ -107,6 +107,9 @@ type Report struct {
 	// Setting is nil for a lab without sites that is made like no other cluster.
 	Setting *Setting `json:"setting,omitempty"`
 
+	// Kubernetes is nil for a lab without API servers.
+	Kubernetes *KubernetesReport `json:"kubernetes,omitempty"`
+
 	GameDay  *GameDayReport `json:"gameday,omitempty"`
 	Alerts   []AlertReport  `json:"alerts,omitempty"`
 	Restores []string       `json:"restores,omitempty"` // the evidence for each one that somebody else made
@@ -139,6 +142,8 @@ type StepReport struct {
 
 	As          string       `json:"as,omitempty"`          // It is the name that the drill gives the step, or its fault.
 	Explanation *Explanation `json:"explanation,omitempty"` // Only a step that did not pass may have one.
+	Overload    string       `json:"overload,omitempty"`    // It is as in Figures, for a step that did not pass.
+	Late        float64      `json:"late_s,omitempty"`      // A failed check has held this long after its `within`.
 }
 
 // FaultReport is a fault from its injection until it was healed.
@@ -334,4 +339,10 @@ func Counted(n int, noun string) string {
 		return "1 " + noun
 	}
 	return FormatCount(n) + " " + noun + "s"
+}
+
+// KubernetesReport says which Kubernetes a drill ran on.
+type KubernetesReport struct {
+	Version   string   `json:"version"`
+	Restarted []string `json:"restarted,omitempty"` // Each is like "kube-scheduler of m1", whether the drill has restarted it or not.
 }

@@ -149,6 +149,10 @@ type Env struct {
 	StatusesBefore []Status
 	// LastFault is when that fault began. It is zero if there was none.
 	LastFault time.Time
+	// LastTargets are the members or applications that it was aimed at.
+	LastTargets []string
+	// FirstFault is when the first fault of the run began. It is zero if there was none.
+	FirstFault time.Time
 	// Load runs beside the drill; nil without one.
 	Load Load
 	// Held keeps what a step opened for later ones, such as a watch, by name. The

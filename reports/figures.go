@@ -63,6 +63,10 @@ func newFigureTable(r *lab.Report) figureTable {
 		for _, w := range p.Worse {
 			t.Worse = append(t.Worse, oneLine(fmt.Sprintf("%s: clients of %s fared worse: %s.", p.Name, w.Name, w.Evidence)))
 		}
+		if text := describePartialOutage(r, p); text != "" {
+			t.Worse = append(t.Worse, text)
+			t.IsTelling = true
+		}
 		t.IsTelling = t.IsTelling || p.Kind == lab.PeriodStep
 	}
 	if hasFailures {
@@ -79,6 +83,20 @@ func newFigureTable(r *lab.Report) figureTable {
 	}
 	t.IsTelling = t.IsTelling || slices.ContainsFunc(r.Faults, leavesRunning) || len(listAskedFigures(r)) > 0
 	return t
+}
+
+// describePartialOutage points out many failed calls to Kubernetes that no outage explains. An API server spreads its
+// requests over all members, so one silent member spoils a share of them.
+func describePartialOutage(r *lab.Report, p lab.Period) string {
+	const notableShare, notableSeconds = 0.1, 5
+	share, length := p.Requests.FailedShare(), p.End-p.Start
+	if r.EtcdNoWrites == nil || p.NoWrites == nil || share < notableShare || length < notableSeconds {
+		return ""
+	}
+	if p.NoWrites.AtLeast > share*length/2 {
+		return ""
+	}
+	return oneLine(fmt.Sprintf("%s: Kubernetes stayed up, but %.0f%% of the calls in these %.0f s failed.", p.Name, 100*share, length))
 }
 
 func explainFailedRequests(r *lab.Report) string {

@@ -24,6 +24,10 @@ func listFacts(r *lab.Report) (facts []fact) {
 		add("Survivor", describeSurvivors(r))
 		add("Changed", describeChanges(g.Changes))
 	}
+	if k := r.Kubernetes; k != nil {
+		add("Kubernetes", k.Version)
+		add("Restarted", strings.Join(k.Restarted, ", "))
+	}
 	add("Restore", strings.Join(r.Restores, "; then "))
 	for _, a := range r.Alerts {
 		end := "was still firing at the end"

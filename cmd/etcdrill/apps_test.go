@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"github.com/etcdrill/etcdrill/cmd/internal/triage"
+	"github.com/etcdrill/etcdrill/drivers/local/labtest"
 	"github.com/etcdrill/etcdrill/fixtures/testenv"
 	"github.com/etcdrill/etcdrill/lab"
 	"github.com/etcdrill/etcdrill/lab/drill"
@@ -32,29 +33,62 @@ func TestSuiteOnService(t *testing.T) {
 	}
 	service := filepath.Join(t.TempDir(), "service")
 	runHere(t, "go", "build", "-o", service, "../../fixtures/apps/service")
-	for _, c := range suite.Cases() {
-		for bug, want := range map[string]lab.Verdict{"none": lab.Pass, c.Name: lab.Fail} {
-			if which != "all" && !slices.Contains([]string{"compaction", "expired-token"}, c.Name) && (bug != "none" || c.Name != "no-leader") {
-				continue
-			}
-			if c.Optional && bug != "none" && bug != "deleted-own-key" { // the service has no such bugs
-				continue
-			}
-			t.Run(c.Name+"/bug="+bug, func(t *testing.T) {
-				t.Parallel()
-				url, within := "http://127.0.0.1:${app.port}", map[lab.Verdict]string{lab.Pass: "2m", lab.Fail: "10s"}[want]
-				out, err := here(t).command("test", "-o", "json", "--only", c.Name, "--within", within, "--instances", "2", "--login", "--probe", url+"/health",
-					"--leader", url+"/leader", "--follows", "service/color="+url+"/value", "--", service, "-port", "${app.port}", "-bug", bug).Output()
-				var results []suite.Result
-				if jerr := json.Unmarshal(out, &results); jerr != nil || len(results) != 1 {
-					t.Fatalf("%v, %v: %s", err, jerr, out)
-				}
-				if r := results[0]; r.Verdict != want || (err == nil) != (want == lab.Pass) || (r.Cause != "") != (want == lab.Fail) {
-					t.Errorf("%v: %s, want %s: %s", err, r.Verdict, want, r.Reason)
-				}
-			})
-		}
+	trials := []bugTrial{{"compaction", "none"}, {"compaction", "merged-cache"}, {"expired-token", "expired-token"}, {"no-leader", "none"},
+		{"outdated-jwt", "none"}}
+	if which == "all" {
+		trials = append(listBugTrials(suite.Cases()), bugTrial{"compaction", "merged-cache"}, bugTrial{"compaction", "flood"},
+			bugTrial{"lease-expiry", "unrenewed-lease"})
 	}
+	const url = "http://127.0.0.1:${app.port}"
+	for _, one := range trials {
+		one.run(t, "--instances", "2", "--login", "--probe", url+"/health", "--leader", url+"/leader",
+			"--follows", "service/color/TOKEN="+url+"/value", "--", service, "-port", "${app.port}")
+	}
+}
+
+//test:needs kube:all
+func TestSuiteOnOperator(t *testing.T) {
+	labtest.NeedsKube(t)
+	if os.Getenv("ALL") == "" {
+		t.Skip("make test-kube ALL=1 runs it")
+	}
+	operator := filepath.Join(t.TempDir(), "operator")
+	runHere(t, "go", "build", "-o", operator, "../../fixtures/apps/operator")
+	config, err := filepath.Abs("../../fixtures/apps/operator/config")
+	failOn(t, err)
+	for _, one := range listBugTrials(suite.OperatorCases()) {
+		one.run(t, "--control-planes", "1", "--apply", config, "--instances", "2", "--ttl", "8s",
+			"--follows", "widget/demo:.spec.color=configmap/demo:.data.color", "--", operator, "-name", "${app.name}", "-ttl", "8s")
+	}
+}
+
+// bugTrial is one fault of `etcdrill test` on an example program with a bug, or with "none".
+type bugTrial struct{ fault, bug string }
+
+func listBugTrials(cases []suite.Case) (trials []bugTrial) {
+	for _, c := range cases {
+		trials = append(trials, bugTrial{c.Name, "none"}, bugTrial{c.Name, c.Name})
+	}
+	return trials
+}
+
+func (one bugTrial) run(t *testing.T, args ...string) {
+	t.Run(one.fault+"/bug="+one.bug, func(t *testing.T) {
+		t.Parallel()
+		want, within := lab.Fail, "7s"
+		if one.bug == "none" {
+			want, within = lab.Pass, "2m"
+		}
+		args := slices.Concat([]string{"test", "-o", "json", "--only", one.fault, "--within", within}, args, []string{"-bug", one.bug})
+		out, err := here(t).command(args...).Output()
+		var results []suite.Result
+		if jerr := json.Unmarshal(out, &results); jerr != nil || len(results) != 1 {
+			t.Fatalf("%v, %v: %s", err, jerr, out)
+		}
+		if r := results[0]; r.Verdict != want || (err == nil) != (want == lab.Pass) || (r.Cause != "") != (want == lab.Fail) {
+			t.Errorf("%v: %s, want %s: %s; cause: %q", err, r.Verdict, want, r.Reason, r.Cause)
+		}
+	})
 }
 
 const patroniDrill = "../../fixtures/apps/patroni.yaml"

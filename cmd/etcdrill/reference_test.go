@@ -62,12 +62,12 @@ func listStepGroups() []stepGroup {
 		title:   "Test Kubernetes",
 		actions: "api-put api-get api-apply api-deploy api-scale api-delete api-drain api-uncordon api-repair run-by upgrade-kubernetes",
 		faults:  "api-certificate encryption-key kubeadm-config",
-		checks:  "api api-value api-lease api-nodes api-pods api-endpoints api-secrets api-drift api-readable kubeadm-etcd virtual-ip",
+		checks:  "api api-value api-object api-lease api-nodes api-pods api-endpoints api-secrets api-drift api-readable kubeadm-etcd virtual-ip",
 	}, {
 		title:   "Test your application",
 		actions: "start-app run",
 		faults:  "compaction revoke-lease silence no-leader rewind expire-tokens",
-		checks:  "probe leased-keys",
+		checks:  "probe leased-keys traffic",
 	}, {
 		title:   "Test runbooks and alerts",
 		actions: "runbook await-alerts",

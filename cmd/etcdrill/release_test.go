@@ -116,7 +116,7 @@ func TestCommandsOfReleases(t *testing.T) {
 		}
 		now := describeCommand(c)
 		for _, w := range was[1:] {
-			if !slices.Contains(now, w) && !slices.Contains(now, strings.TrimSuffix(w, required)) {
+			if !slices.Contains(now, w) && !slices.Contains(now, strings.TrimSuffix(w, required)) && !takesAnyText(c, w) {
 				t.Errorf("%s took %s before, and does not any more. It takes: %s", was[0], w, strings.Join(now, "  "))
 			}
 		}
@@ -138,6 +138,17 @@ func TestCommandsOfReleases(t *testing.T) {
 	if err := os.WriteFile(file, b.Bytes(), 0o644); err != nil {
 		t.Fatal(err)
 	}
+}
+
+// takesAnyText tells that a flag which had choices is no longer limited to them.
+func takesAnyText(c *cobra.Command, was string) bool {
+	name, choice, _ := strings.Cut(strings.TrimPrefix(was, "--"), "=")
+	flag := c.Flags().Lookup(name)
+	if flag == nil {
+		return false
+	}
+	value, isField := flag.Value.(*cli.FieldValue)
+	return isField && len(value.OneOf) == 0 && value.Type() == "text" && !strings.HasSuffix(choice, "?")
 }
 
 // required ends the flags that must be given.

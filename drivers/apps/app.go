@@ -131,17 +131,24 @@ func (a *app) prepare() error {
 	return nil
 }
 
+// value is that of a placeholder. A client may get its login at any time.
+func (a *app) value(name string) string {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	return a.values[name]
+}
+
 // fill fills placeholders. Those that begin with "app." are about subject.
 func (a *app) fill(text string, subject *app) string {
 	return lab.FillPlaceholders(text, func(name string) string {
 		of, key, _ := strings.Cut(name, ".")
 		if of == "app" {
-			return subject.values[name]
+			return subject.value(name)
 		}
 		if other := a.set.find(of); other != nil {
-			return other.values["app."+key]
+			return other.value("app." + key)
 		}
-		return a.values[name]
+		return a.value(name)
 	})
 }
 
@@ -161,7 +168,7 @@ func (a *app) variables() map[string]string {
 	for variable, name := range map[string]string{"ETCDCTL_ENDPOINTS": "etcd.endpoints", "ETCDCTL_CACERT": "etcd.ca",
 		"ETCDCTL_CERT": "etcd.cert",
 		"ETCDCTL_KEY":  "etcd.key", "ETCDCTL_USER": "etcd.user", "ETCDCTL_PASSWORD": "etcd.password", "KUBECONFIG": "kube.config"} {
-		if value := a.values[name]; value != "" {
+		if value := a.value(name); value != "" {
 			out[variable] = value
 		}
 	}

@@ -89,7 +89,8 @@ func (s *set) prepare(ctx context.Context) (err error) {
 		}
 	}
 
-	if err := s.enableLogins(ctx); err != nil {
+	users := slices.DeleteFunc(slices.Clone(s.names), func(name string) bool { return !s.apps[name].spec.Login })
+	if err := s.enableLogins(ctx, users); err != nil {
 		return err
 	}
 	for _, name := range s.names { // all have their ports now, which placeholders may name
@@ -124,7 +125,7 @@ func (s *set) Find(name string) *lab.App {
 	if a == nil {
 		return nil
 	}
-	out := &lab.App{Name: name, Links: a.route.network, Ends: a.route.ends, User: a.values["etcd.user"], Traffic: a}
+	out := &lab.App{Name: name, Links: a.route.network, Ends: a.route.ends, User: a.value("etcd.user"), Traffic: a}
 	if a.service != nil {
 		out.Service = a.service
 	}
@@ -235,8 +236,8 @@ func (s *set) workDir(dir string) string {
 // redact removes the passwords of the run from what a program has printed.
 func (s *set) redact(text []byte) []byte {
 	for _, name := range s.names {
-		if a := s.find(name); a != nil && a.spec.Login && a.values["etcd.password"] != "" {
-			text = bytes.ReplaceAll(text, []byte(a.values["etcd.password"]), []byte("[redacted]"))
+		if a := s.find(name); a != nil && a.value("etcd.password") != "" {
+			text = bytes.ReplaceAll(text, []byte(a.value("etcd.password")), []byte("[redacted]"))
 		}
 	}
 	return text

@@ -15,12 +15,14 @@ import (
 	"testing"
 	"time"
 
+	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
 	clientv3 "go.etcd.io/etcd/client/v3"
 	"go.uber.org/zap"
 
 	"github.com/etcdrill/etcdrill/drivers/apps"
 	"github.com/etcdrill/etcdrill/drivers/local/labtest"
 	"github.com/etcdrill/etcdrill/lab"
+	"github.com/etcdrill/etcdrill/lab/check"
 	"github.com/etcdrill/etcdrill/lab/fault"
 	"github.com/etcdrill/etcdrill/lab/fault/clientfault"
 	"github.com/etcdrill/etcdrill/lab/kube"
@@ -150,6 +152,10 @@ func TestFaultsHitOneClient(t *testing.T) {
 	if r := <-watch; r.CompactRevision == 0 {
 		t.Errorf("the watch got %v in time, want a compaction", r)
 	}
+	b.FirstFault = time.Now()
+	if err := (&check.Traffic{}).Holds(b.ctx, b.Env); lab.VerdictOf(err) != lab.Fail || !strings.Contains(err.Error(), "web on color") {
+		t.Errorf("its traffic: %v", err)
+	}
 
 	var unchanged *lab.UnchangedError
 	if err := (&clientfault.RevokeLease{Clients: clients}).Inject(b.ctx, b.Env); !errors.As(err, &unchanged) {
@@ -182,7 +188,7 @@ func TestGatewayAndLogin(t *testing.T) {
 		b.must(errors.Join(err, resp.Body.Close()))
 		return string(answer)
 	}
-	if got := post("kv/range", "", `{"key":"YQ=="}`); !strings.Contains(got, `"etcdserver: `) {
+	if got := post("kv/range", "", `{"key":"YQ=="}`); !strings.Contains(got, "user name is empty") {
 		t.Errorf("without a login: %s", got)
 	}
 	_, token, _ := strings.Cut(post("auth/authenticate", "", `{"name":"web","password":"`+env["ETCDCTL_PASSWORD"]+`"}`), `"token":"`)
@@ -198,6 +204,30 @@ func TestGatewayAndLogin(t *testing.T) {
 	if out, err := b.Apps.Run(b.ctx, []string{"echo", env["ETCDCTL_PASSWORD"]}); err != nil || string(out.Stdout) != "[redacted]\n" {
 		t.Errorf("the password is not redacted: %v", err)
 	}
+}
+
+func TestAPlainClientIsNeverRoot(t *testing.T) {
+	b := start(t, up(t, nil), nil)
+	web := b.connect("web", true)
+	b.must(b.Apps.(lab.LoginGiver).GiveLogin(b.ctx, "web"))
+	if _, err := web.Put(b.ctx, "color", "blue"); !errors.Is(err, rpctypes.ErrUserEmpty) {
+		t.Errorf("without a token: %v", err)
+	}
+
+	env, err := b.Apps.Connect("web", true)
+	b.must(err)
+	logIn := func() error {
+		_, err := web.Authenticate(b.ctx, env["ETCDCTL_USER"], env["ETCDCTL_PASSWORD"])
+		return err
+	}
+	refusal := &clientfault.ExpireTokens{Clients: clientfault.Clients{Member: named("web")}, Refuse: true}
+	b.must(refusal.Inject(b.ctx, b.Env))
+	if effect, err := refusal.Verify(b.ctx, b.Env); err != nil || effect.State == lab.Active {
+		t.Errorf("before any login: %v, %v", effect, err)
+	}
+	b.until("a refused login", func() bool { return errors.Is(logIn(), rpctypes.ErrAuthFailed) })
+	b.must(refusal.Heal(b.ctx, b.Env))
+	b.must(logIn())
 }
 
 func TestBypassIsAnError(t *testing.T) {

@@ -118,10 +118,19 @@ func (p *probe) try(ctx context.Context, t target) (lab.ProbeSample, error) {
 	case err != nil:
 		return s, fmt.Errorf("probe %s: %w", p.name, err)
 	case why != "":
-		s.Why = strings.TrimSuffix(fmt.Sprintf("%s: %.120s", why, lab.Printable(lab.Output{Stdout: []byte(s.Answer)}.LastLine())), ": ")
+		s.Why = strings.TrimSuffix(fmt.Sprintf("%s: %.120s", why, lab.Printable(p.summarize(s.Answer))), ": ")
 	}
 	s.Holds = s.Why == ""
 	return s, nil
+}
+
+// summarize returns the last line of a command, where errors are. Of an HTTP answer it returns all, on one line.
+func (p *probe) summarize(answer string) string {
+	if len(p.HTTP) == 0 {
+		return lab.Output{Stdout: []byte(answer)}.LastLine()
+	}
+	const enough = 1000
+	return strings.Join(strings.Fields(answer[:min(len(answer), enough)]), " ")
 }
 
 // unreachedError says why the application gave no answer.

@@ -71,3 +71,31 @@ func TestJSONIsRead(t *testing.T) {
 		t.Errorf("a web page has sent %q", &out)
 	}
 }
+
+func TestACanceledWatchCountsUntilAnotherCoversItsKeys(t *testing.T) {
+	const created, compacted = `{"result":{"created":true}}`, `{"result":{"canceled":true,"compact_revision":"9"}}`
+	traffic := newTraffic("web", nil)
+	watch := func(request string) *relay {
+		r := &relay{traffic: traffic}
+		r.readWatchRequest([]byte(`{"create_request":` + request + "}"))
+		r.readJSON([]byte(created))
+		return r
+	}
+	expect := func(when string, want int) {
+		t.Helper()
+		if got := traffic.Usage().Canceled; len(got) != want {
+			t.Errorf("%s: %v", when, got)
+		}
+	}
+	watch(`{"key":"Yg=="}`).readJSON([]byte(compacted))
+	expect("b was canceled", 1)
+	watch(`{"key":"eg=="}`)
+	expect("z is watched", 1)
+	first := watch(`{"key":"YQ==","range_end":"Yw=="}`)
+	expect("a to c is watched", 0)
+	second := watch(`{"key":"YQ==","range_end":"Yw=="}`)
+	first.readJSON([]byte(compacted))
+	expect("its successor came first", 0)
+	second.readJSON([]byte(`{"result":{"canceled":true}}`))
+	expect("the application has canceled that", 0)
+}

@@ -15,7 +15,6 @@ import (
 	"sync/atomic"
 	"time"
 
-	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
 	"sigs.k8s.io/yaml"
 
 	"github.com/etcdrill/etcdrill/drivers/internal/proxy"
@@ -33,11 +32,11 @@ type route struct {
 	ends      []string
 	host      string // on which it listens
 	listeners []net.Listener
-	listens   map[string]string // the nodes behind its listeners, by address
-	direct    map[string]string // nodes by the addresses that would bypass it
-	urls      map[string]string // its endpoints, by the names of the members
-	server    *tls.Config       // towards the application; nil: plain
-	nameless  *tls.Certificate  // towards members, for an application that logs in
+	listens   map[string]string               // the nodes behind its listeners, by address
+	direct    map[string]string               // nodes by the addresses that would bypass it
+	urls      map[string]string               // its endpoints, by the names of the members
+	server    *tls.Config                     // towards the application; nil: plain
+	nameless  atomic.Pointer[tls.Certificate] // towards members, for an application that logs in or is plain
 }
 
 // links are the rules on a route.
@@ -76,6 +75,8 @@ func openRoute(a *app) (w *route, err error) {
 
 	if err == nil && a.spec.Login {
 		err = w.makeNameless()
+	} else if c.TLS != nil && a.spec.Plain {
+		_ = w.makeNameless() // Only the JSON gateway needs it, and only with authentication. Not every lab has the CA's key.
 	}
 	if err != nil {
 		return w, err
@@ -164,7 +165,9 @@ func (w *route) makeNameless() error {
 		return err
 	}
 	cert, err := tls.X509KeyPair(pair.Cert, pair.Key)
-	w.nameless = &cert
+	if err == nil {
+		w.nameless.Store(&cert)
+	}
 	return err
 }
 
@@ -178,8 +181,8 @@ func (w *route) dialMember(ctx context.Context, m *lab.Node) (net.Conn, error) {
 
 	if secure != nil {
 		secure.ServerName = url.Hostname()
-		if w.nameless != nil {
-			secure.Certificates = []tls.Certificate{*w.nameless}
+		if nameless := w.nameless.Load(); nameless != nil {
+			secure.Certificates = []tls.Certificate{*nameless}
 		}
 	}
 
@@ -191,7 +194,7 @@ func (w *route) dialMember(ctx context.Context, m *lab.Node) (net.Conn, error) {
 	outer, inner := net.Pipe()
 	r := &relay{urls: w.urls, member: m.Name, traffic: w.app.traffic}
 	go r.run(inner, member, w.server, secure)
-	return w.app.track(outer, m.Name), nil
+	return w.app.track(outer, lab.ProgramEtcd, m.Name), nil
 }
 
 // openKubernetes writes a copy of the lab's kubeconfig whose servers are listeners of the route. TLS goes through as it is.
@@ -226,7 +229,7 @@ func (w *route) openKubernetes() error {
 			if err != nil {
 				return nil, err
 			}
-			return w.app.track(conn, ""), nil
+			return w.app.track(conn, lab.ProgramAPIServer, nameMember(node)), nil
 		}, server)
 		if err != nil {
 			return err
@@ -244,6 +247,14 @@ func (w *route) openKubernetes() error {
 	return err
 }
 
+// nameMember returns the member that the API server of a node uses. It is empty if that may be any.
+func nameMember(n *lab.Node) string {
+	if n == nil || n.Etcd.Service == nil {
+		return ""
+	}
+	return n.Name
+}
+
 // findServer finds the node whose API server or balancer has a URL, or nil.
 func findServer(c *lab.Cluster, url string) *lab.Node {
 	for _, n := range c.AllNodes() {
@@ -259,47 +270,4 @@ func (w *route) close() {
 		_ = l.Close()
 	}
 	w.network.Close()
-}
-
-// enableLogins makes a user for each application that logs in, and enables authentication. The lab's own clients
-// are root by their certificate.
-func (s *set) enableLogins(ctx context.Context) error {
-	users := slices.DeleteFunc(slices.Clone(s.names), func(name string) bool { return !s.apps[name].spec.Login })
-	if len(users) == 0 {
-		return nil
-	}
-	cli, err := etcd.Client(s.Cluster)
-	if err != nil {
-		return err
-	}
-	defer func() { _ = cli.Close() }()
-	ctx, cancel := s.Cluster.WithTimeout(ctx, 30*time.Second)
-	defer cancel()
-	if _, err = cli.RoleAdd(ctx, pki.User); errors.Is(err, rpctypes.ErrRoleAlreadyExist) {
-		err = nil // The lab has begun with the user's data.
-	}
-	for _, name := range slices.Compact(slices.Sorted(slices.Values(append(users, pki.User)))) {
-		password, perr := etcd.Password(s.Cluster, name)
-		if err = cmp.Or(err, perr); err == nil {
-			_, err = cli.UserAdd(ctx, name, password)
-		}
-		if errors.Is(err, rpctypes.ErrUserAlreadyExist) {
-			_, err = cli.UserChangePassword(ctx, name, password)
-		}
-		if err == nil {
-			_, err = cli.UserGrantRole(ctx, name, pki.User)
-		}
-		if a := s.apps[name]; a != nil {
-			a.values["etcd.user"] = name
-			a.values["etcd.password"] = password
-		}
-	}
-
-	if err == nil {
-		_, err = cli.AuthEnable(ctx)
-	}
-	if err != nil {
-		return fmt.Errorf("enabling authentication: %w", err)
-	}
-	return nil
 }

@@ -17,19 +17,25 @@ type traffic struct {
 	app     string
 	journal *lab.Journal
 
-	mu                 sync.Mutex
-	open               map[*tracked]string // with the fault that has silenced them, if any
-	opened             int
-	connected, watched string               // the members of the newest connection and the newest watch
-	leases             map[int64]bool       // true once it was renewed
-	ttl                int64                // of the longest lease
-	recorded           map[string]time.Time // when each kind of answer last was
+	mu                       sync.Mutex
+	open                     map[*tracked]string // with the fault that has silenced them, if any
+	opened                   int
+	connected, watched       string                // the members of the newest connection and the newest watch
+	leases                   map[int64]bool        // true once it was renewed
+	ttl                      int64                 // of the longest lease
+	recorded                 map[string]time.Time  // when each kind of answer last was
+	requests                 map[int64]int         // see lab.Usage
+	streams                  map[*watchStream]bool // that have not ended
+	canceled                 []lab.KeyRange
+	logins                   int
+	usesEtcd, usesKubernetes bool
 
 	lastSent atomic.Int64 // by the application, in Unix nanoseconds
 }
 
 func newTraffic(app string, j *lab.Journal) *traffic {
-	return &traffic{app: app, journal: j, open: map[*tracked]string{}, leases: map[int64]bool{}, recorded: map[string]time.Time{}}
+	return &traffic{app: app, journal: j, open: map[*tracked]string{}, leases: map[int64]bool{}, recorded: map[string]time.Time{},
+		requests: map[int64]int{}, streams: map[*watchStream]bool{}}
 }
 
 // tracked is the lab's side of a connection. Once it is silent, it drops what is written and read, and its end too.
@@ -41,14 +47,16 @@ type tracked struct {
 	once    sync.Once
 }
 
-// track counts a connection. member is empty for an API server.
-func (t *traffic) track(c net.Conn, member string) net.Conn {
+// track counts a connection to etcd or to an API server. member is the one that serves it, or empty if that is not known.
+func (t *traffic) track(c net.Conn, program, member string) net.Conn {
 	out := &tracked{Conn: c, traffic: t, closed: make(chan struct{})}
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	t.open[out] = ""
 	t.connected = cmp.Or(member, t.connected)
 	t.opened++
+	t.usesEtcd = t.usesEtcd || program == lab.ProgramEtcd
+	t.usesKubernetes = t.usesKubernetes || program == lab.ProgramAPIServer
 	return out
 }
 
@@ -83,26 +91,26 @@ func (c *tracked) Close() error {
 	return c.Conn.Close()
 }
 
-func (t *traffic) noteWatch(member string) {
+func (t *traffic) noteRequest() {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	t.watched = member
+	t.requests[lab.RequestSlot(time.Now())]++
+	t.record(lab.AnswerRequest, time.Second)
 }
 
-func (t *traffic) noteWatchAnswer(created, compacted bool) {
+func (t *traffic) noteLogin() {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	if created {
-		t.record(lab.AnswerWatch)
-	}
-	if compacted {
-		t.record(lab.AnswerCompacted)
-	}
+	t.logins++
+	t.record(lab.AnswerLogin, answerInterval)
 }
 
-// record needs the lock. It leaves out repetitions, because a program may retry in a tight loop.
-func (t *traffic) record(answer string) {
-	if time.Since(t.recorded[answer]) > 20*time.Millisecond {
+// answerInterval limits the records of a program that retries in a tight loop.
+const answerInterval = 20 * time.Millisecond
+
+// record needs the lock. It leaves out what follows the last record of its kind within an interval.
+func (t *traffic) record(answer string, interval time.Duration) {
+	if time.Since(t.recorded[answer]) > interval {
 		t.recorded[answer] = time.Now()
 		t.journal.Add(lab.Event{Kind: lab.EventAppAnswer, Host: t.app, Text: answer})
 	}
@@ -111,12 +119,15 @@ func (t *traffic) record(answer string) {
 func (t *traffic) noteLease(id, ttl int64) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	_, known := t.leases[id]
+	wasRenewed, known := t.leases[id]
+	if known && !wasRenewed && ttl > 0 {
+		t.record(lab.AnswerRenewal, answerInterval)
+	}
 	if known || ttl > 0 {
 		t.leases[id] = known
 	}
 	if !known && ttl > 0 {
-		t.record(lab.AnswerLease)
+		t.record(lab.AnswerLease, answerInterval)
 	}
 	if ttl > t.ttl {
 		t.ttl = ttl
@@ -128,7 +139,8 @@ func (t *traffic) Usage() lab.Usage {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	u := lab.Usage{Connections: t.opened, Serving: cmp.Or(t.watched, t.connected), Leases: slices.Sorted(maps.Keys(t.leases)),
-		Silent: map[string]int{}}
+		Silent: map[string]int{}, UsesEtcd: t.usesEtcd, UsesKubernetes: t.usesKubernetes, Logins: t.logins,
+		Canceled: slices.Clone(t.canceled), Requests: maps.Clone(t.requests)}
 	u.KeptAlive = slices.DeleteFunc(slices.Clone(u.Leases), func(id int64) bool { return !t.leases[id] })
 	for _, owner := range t.open {
 		u.Silent[owner]++

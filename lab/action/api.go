@@ -89,10 +89,11 @@ func (t ThroughAPI) each(ctx context.Context, e *lab.Env, do func(*lab.Process) 
 	return nil
 }
 
-// apply creates or changes the objects of a manifest.
-func (t ThroughAPI) apply(ctx context.Context, e *lab.Env, manifest string) error {
+// apply creates or changes objects.
+func (t ThroughAPI) apply(ctx context.Context, e *lab.Env, manifests []kube.Manifest) error {
+	kube.FindKnownLabels(e.Held).AddManifests(manifests)
 	return t.each(ctx, e, func(p *lab.Process) error {
-		applied, err := kube.Apply(ctx, p, manifest)
+		applied, err := kube.ApplyManifests(ctx, p, manifests)
 		if len(applied) > 0 {
 			e.Note(p.Node.Name, "applied %s", strings.Join(applied, ", "))
 		}

@@ -9,8 +9,8 @@ import (
 
 // APIApply creates or changes objects of Kubernetes, as `kubectl apply --server-side`.
 type APIApply struct {
-	Manifest string `doc:"objects in YAML, separated by ---"`
-	File     string `input:"path" doc:"local file that contains the objects"`
+	Manifest string `doc:"objects in YAML or JSON, separated by ---"`
+	File     string `input:"path" doc:"local file or directory with the objects; of a kustomization, only its resources can be read"`
 	ThroughAPI
 }
 
@@ -21,26 +21,31 @@ func (a *APIApply) Valid() error {
 	return err
 }
 
-func (a *APIApply) read() (string, error) {
+func (a *APIApply) read() ([]kube.Manifest, error) {
 	if (a.Manifest == "") == (a.File == "") {
-		return "", lab.KeyErrorf("expected one of {manifest} and {file}")
+		return nil, lab.KeyErrorf("expected one of {manifest} and {file}")
 	}
-	text := a.Manifest
 	if a.File != "" {
-		data, err := lab.ReadInput(a.File, lab.MaxManifests)
+		manifests, err := kube.ReadManifests(a.File)
 		if err != nil {
-			return "", lab.KeyErrorf("{file}: %w", err)
+			return nil, lab.KeyErrorf("{file}: %w", err)
 		}
-		text = string(data)
+		return manifests, nil
 	}
-	_, err := kube.SplitManifest(text)
-	return text, err
+	manifests, err := kube.ParseManifests(a.Manifest)
+	switch {
+	case err != nil:
+		return nil, lab.KeyErrorf("{manifest}: %w", err)
+	case len(manifests) == 0:
+		return nil, lab.KeyErrorf("{manifest}: expected at least one object")
+	}
+	return manifests, nil
 }
 
 func (a *APIApply) Do(ctx context.Context, e *lab.Env) error {
-	manifest, err := a.read()
+	manifests, err := a.read()
 	if err != nil {
 		return err
 	}
-	return a.apply(ctx, e, manifest)
+	return a.apply(ctx, e, manifests)
 }

@@ -23,5 +23,9 @@ func (a *APIDeploy) Do(ctx context.Context, e *lab.Env) error {
 	if err != nil {
 		return err
 	}
-	return a.apply(ctx, e, manifest)
+	manifests, err := kube.ParseManifests(manifest)
+	if err != nil {
+		return err
+	}
+	return a.apply(ctx, e, manifests)
 }

@@ -7,8 +7,6 @@ import (
 	"io"
 	"net/http"
 	"regexp"
-	"slices"
-	"strings"
 	"syscall"
 	"time"
 
@@ -141,78 +139,6 @@ func (v *APIValue) Holds(ctx context.Context, e *lab.Env) error {
 		if m.Value() != v.Is {
 			return &lab.Failure{What: what, Want: v.Is, Got: e.Withhold(m.Value())}
 		}
-	}
-	return nil
-}
-
-// APILease asks whether a controller manager or a scheduler works: the one that does
-// renews its lease every two seconds.
-type APILease struct {
-	lab.Zeros
-	Name      string       `default:"kube-controller-manager" oneof:"kube-controller-manager kube-scheduler" doc:"the lease: kube-controller-manager or kube-scheduler"`
-	Abandoned bool         `doc:"the lease must not be renewed"`
-	Holder    lab.Selector `zero:"no" doc:"one of these nodes must hold the lease (default: any)"`
-}
-
-func (l *APILease) Valid() error {
-	if l.Abandoned && l.Holder.Text != "" {
-		return lab.KeyErrorf("{abandoned} and {holder}: expected one of them")
-	}
-	return nil
-}
-
-func (*APILease) Doc() string { return "Is a controller manager or scheduler doing its job?" }
-
-func (*APILease) Needs() []lab.Capability { return []lab.Capability{lab.CapKube} }
-
-// Holds compares what the API says at two moments, since the clocks of hosts may differ.
-func (l *APILease) Holds(ctx context.Context, e *lab.Env) error {
-	server, err := kube.FindReady(ctx, e.Cluster)
-	if err != nil {
-		return err
-	}
-	first, err := kube.GetLease(ctx, server, l.Name)
-	if err != nil {
-		return fmt.Errorf("lease %s: %w", l.Name, err)
-	}
-	ctx, stop := allowSilence(ctx, e, l.Abandoned)
-	defer stop()
-	began := time.Now()
-	bound, cancel := context.WithTimeout(ctx, kube.LeaseTime)
-	defer cancel()
-	var unread error // why the last look saw nothing, unless our own limit ended it
-	last := first
-	lastRead := began
-	renewed := lab.Until(bound, "the renewal of lease "+l.Name, func(ctx context.Context) error {
-		now, err := kube.GetLease(ctx, server, l.Name)
-		if ctx.Err() == nil {
-			unread = err
-			lastRead = time.Now()
-		}
-		if err == nil && now == first {
-			return errors.New("no change since " + first.Renewed)
-		}
-		last = now
-		return err
-	}) == nil
-	switch {
-	case errors.Is(ctx.Err(), context.Canceled):
-		return ctx.Err()
-	case !renewed && unread != nil:
-		return fmt.Errorf("could not tell whether lease %s is renewed: %w", l.Name, unread)
-	case !renewed && l.Abandoned && time.Since(lastRead) > kube.LeaseTime/2:
-		return fmt.Errorf("could not tell whether lease %s is renewed: %s stopped answering", l.Name, server)
-	case renewed == l.Abandoned:
-		return &lab.Failure{What: "lease " + l.Name + " of " + first.Holder, Want: map[bool]string{false: "renewed", true: "not renewed"}[l.Abandoned], Got: map[bool]string{true: "renewed", false: "no renewal within " + time.Since(began).Round(100*time.Millisecond).String()}[renewed]}
-	case len(l.Holder.Names) == 0:
-		return nil
-	}
-	holder := kube.FindHolder(ctx, e.Cluster, l.Name, last)
-	switch {
-	case holder == "":
-		return fmt.Errorf("could not tell which node %s is", last.Holder)
-	case !slices.Contains(l.Holder.Names, holder):
-		return &lab.Failure{What: "holder of lease " + l.Name, Want: strings.Join(l.Holder.Names, " or "), Got: holder}
 	}
 	return nil
 }

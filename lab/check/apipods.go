@@ -17,7 +17,7 @@ type APIPods struct {
 	Labels  string       `need:"yes" zero:"no" doc:"labels of the Pods, such as app=web"`
 	Running int          `need:"yes" min:"0" doc:"number of running, ready Pods; terminating Pods don't count"`
 	On      lab.Selector `zero:"no" doc:"nodes that all of them must run on (default: any); with ask: hosts, the nodes on which to count"`
-	Ask     string       `default:"api" oneof:"api hosts" doc:"where to look: api, or the hosts themselves, which also know about Pods that Kubernetes can't reach"`
+	Ask     string       `default:"api" oneof:"api hosts" doc:"where to look: api, or the hosts themselves, which count each Pod with a running container, also if Kubernetes can't reach it"`
 	Once    bool         `doc:"no terminating Pod may remain: on a lost node it could still be running alongside its replacement"`
 }
 
@@ -42,7 +42,33 @@ func (c *APIPods) Valid() error {
 	return nil
 }
 
+// Holds can't tell that none runs if nothing is known to have the labels, because they may be misspelt.
 func (c *APIPods) Holds(ctx context.Context, e *lab.Env) error {
+	if err := c.count(ctx, e); err != nil {
+		return err
+	}
+	known := kube.FindKnownLabels(e.Held)
+	if c.Running > 0 {
+		known.AddSelector(c.Labels)
+	}
+	if known.Match(c.Labels) {
+		return nil
+	}
+	server, err := kube.FindReady(ctx, e.Cluster)
+	if err == nil {
+		err = known.AddFromAPI(ctx, server, c.Labels)
+	}
+	switch {
+	case known.Match(c.Labels):
+		return nil
+	case err != nil:
+		return fmt.Errorf("no Pod with %s runs, but could not tell whether anything has these labels: %w", c.Labels, err)
+	}
+	return fmt.Errorf("no Pod or workload has %s, and the drill has not seen one: check the spelling, or count them once while they run",
+		c.Labels)
+}
+
+func (c *APIPods) count(ctx context.Context, e *lab.Env) error {
 	if c.Ask == askHosts {
 		found, err := kube.CountPods(ctx, e.Cluster, c.On.Names, c.Labels)
 		if err != nil {

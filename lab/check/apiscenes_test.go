@@ -2,6 +2,7 @@ package check_test
 
 import (
 	"fmt"
+	"net"
 	"net/http"
 	"strings"
 	"testing"
@@ -9,6 +10,7 @@ import (
 
 	"github.com/etcdrill/etcdrill/fixtures/testenv"
 	"github.com/etcdrill/etcdrill/lab"
+	"github.com/etcdrill/etcdrill/lab/etcd/fakemember"
 )
 
 // serveWorkingAPI plays an API server whose list of ConfigMaps is stale, and whose controller manager runs on another node.
@@ -16,6 +18,7 @@ func serveWorkingAPI(w http.ResponseWriter, r *http.Request) {
 	const (
 		configMaps = "/api/v1/namespaces/default/configmaps"
 		leases     = "/apis/coordination.k8s.io/v1/namespaces/kube-system/leases/"
+		apps       = "/apis/apps/v1/"
 		running    = `"spec": {"nodeName": "w1"}, "status": {"phase": "Running", "conditions": [{"type": "Ready", "status": "True"}]}`
 	)
 	renewal := time.Now().Format(time.RFC3339Nano)
@@ -25,10 +28,19 @@ func serveWorkingAPI(w http.ResponseWriter, r *http.Request) {
 		configMaps + "/etcdrill-probe":     `{"metadata": {"resourceVersion": "2"}}`,
 		leases + "kube-scheduler":          `{"spec": {"holderIdentity": "m1_1", "renewTime": "` + renewal + `"}}`,
 		leases + "kube-controller-manager": `{"spec": {"holderIdentity": "m2_1", "renewTime": "` + renewal + `"}}`,
+		leases + "x":                       `{"spec": {"holderIdentity": "` + renewal + `", "renewTime": "` + renewal + `"}}`,
 		"/apis":                            `{}`,
-		"/api/v1/secrets":                  `{"items": [{}]}`,
-		"/api/v1/podsapp=db":               `{}`,
-		"/api/v1/podsapp=web":              `{"items": [{` + running + `}, {"metadata": {"deletionTimestamp": "x"}, ` + running + `}]}`,
+		"/api/v1": `{"resources": [{"kind": "ConfigMap", "name": "configmaps", "namespaced": true},
+			{"kind": "Pod", "name": "pods"}]}`,
+		"/metrics":            "inflight_requests 3\n",
+		"/api/v1/secrets":     `{"items": [{}]}`,
+		apps + "deployments":  `{"items": [{"spec": {"template": {"metadata": {"labels": {"app": "db"}}}}}]}`,
+		apps + "statefulsets": `{}`,
+		apps + "daemonsets":   `{}`,
+		"/apis/batch/v1/jobs": `{}`,
+		"/api/v1/podsapp=bd":  `{}`,
+		"/api/v1/podsapp=db":  `{}`,
+		"/api/v1/podsapp=web": `{"items": [{` + running + `}, {"metadata": {"deletionTimestamp": "x"}, ` + running + `}]}`,
 		"/api/v1/nodes": `{"items": [{"metadata": {"name": "w1"}},
 			{"metadata": {"name": "m1"}, "status": {"conditions": [{"type": "Ready", "status": "True"}]}}]}`,
 		"/apis/discovery.k8s.io/v1/namespaces/default/endpointslices/kubernetes": `{"endpoints": [{"addresses": ["192.0.2.1"]}]}`,
@@ -64,6 +76,13 @@ func showKubernetes(t *testing.T, s *stage) {
 	showStatuses(newStatuses("m1", 2))(t, s)
 	s.Spec.Kube.VirtualIP = "192.0.2.9"
 	s.Nodes[0].Host = &cannedHost{Host: testenv.Host{Address: "192.0.2.1"}, outputs: map[string]string{"ip": "2: eth0 inet 192.0.2.9/24"}}
+	s.Held = &lab.Held{}
+	listener, err := net.Listen("tcp", "127.0.0.1:0")
+	must(t, err)
+	(&fakemember.Member{}).Serve(t, listener)
+	for _, m := range s.Nodes {
+		m.Etcd.ClientURL = "http://" + listener.Addr().String()
+	}
 	addAPIServer(t, s.Nodes[0], serveWorkingAPI)
 	addAPIServer(t, s.Nodes[1], serveBrokenAPI)
 	for _, m := range s.Nodes {
@@ -75,6 +94,7 @@ func showKubernetes(t *testing.T, s *stage) {
 }
 
 func newKubernetesScene() scene {
+	const color = "api-object through=m1 kind=configmap name=color"
 	return scene{name: "one broken server", setUp: showKubernetes, pairs: []pair{
 		{step: "api", key: "accepted", holds: "true", fails: "false", says: "want refused by all"},
 		{step: "api through=m2", key: "accepted", holds: "false", fails: "true", says: "space exceeded"},
@@ -89,6 +109,21 @@ func newKubernetesScene() scene {
 		{step: "api-lease holder=m1", key: "name", holds: "kube-scheduler", fails: "kube-controller-manager", says: "want m1, got m2"},
 		{step: "api-lease", key: "holder", holds: "m2", fails: "m1", says: "want m1, got m2"},
 		{step: "api-lease", key: "abandoned", holds: "false", fails: "true", says: "want not renewed"},
+		{step: "api-lease", key: "name", holds: "kube-system/x", fails: "default/x", says: "404", isError: true},
+		{step: "api-lease name=kube-system/x", key: "changed", holds: "true", fails: "false", says: "want still"},
+		{step: "api-lease", key: "changed", holds: "false", fails: "true", says: "want another one"},
+		{step: "api-object through=m1 name=color", key: "kind", holds: "configmap", fails: "pod", says: "no such object"},
+		{step: "api-object through=m1 name=shape absent=true", key: "kind", holds: "configmap", fails: "cofnigmap",
+			says: "no kind", isError: true},
+		{step: "api-object through=m1 kind=configmap", key: "name", holds: "default/color", fails: "shape", says: "no such object"},
+		{step: "api-object kind=configmap name=color", key: "through", holds: "m1", fails: "m1,m2", says: "no such object"},
+		{step: color, key: "path", holds: "{.data.value}", fails: ".data.valeu", says: "no such field"},
+		{step: color + " path=data.value", key: "is", holds: "blue", fails: "", says: `got "blue"`},
+		{step: color + " path=data.value", key: "says", holds: "lu", fails: "red", says: `got "blue"`},
+		{step: color, key: "absent", holds: "false", fails: "true", says: "want absent"},
+		{step: color + " path=.data.other", key: "absent", holds: "true", fails: "false", says: "no such field"},
+		{step: "metric member=m1 name=inflight_requests is=3", key: "process", holds: "kube-apiserver", fails: "etcd", isError: true},
+		{step: "api-pods running=0", key: "labels", holds: "app=db", fails: "app=bd", says: "check the spelling", isError: true},
 		{step: "api-nodes", key: "member", holds: "m1", fails: "m1,w1", says: "nodes w1: want Ready"},
 		{step: "api-nodes member=w1", key: "ready", holds: "false", fails: "true", says: "want Ready"},
 		{step: "api-pods running=1", key: "labels", holds: "app=web", fails: "app=db", says: "got 0 running"},

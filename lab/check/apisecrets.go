@@ -27,8 +27,12 @@ func (s *APISecrets) Holds(ctx context.Context, e *lab.Env) error {
 	if err != nil {
 		return err
 	}
+	stored, err := kube.ListStoredSecrets(ctx, e.Cluster)
+	if err != nil {
+		return fmt.Errorf("could not list the Secrets in etcd: %w", err)
+	}
 	for _, p := range servers {
-		n, err := controlplane.ReadSecrets(ctx, p)
+		n, err := controlplane.ReadSecrets(ctx, p, stored...)
 		unreadable := (*controlplane.UnreadableError)(nil)
 		switch {
 		case errors.As(err, &unreadable) && s.Unreadable:

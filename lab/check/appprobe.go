@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
 	"time"
 
@@ -18,9 +19,9 @@ type Probe struct {
 	Says    string        `zero:"no" doc:"text that the answer must contain"`
 	Lacks   string        `json:",omitempty" zero:"no" doc:"text that the answer must not contain, whatever its status is"`
 	Steady  time.Duration `json:",omitempty" doc:"how long it must hold; other than with for, a break only starts it anew"`
+	Others  bool          `json:",omitempty" doc:"leave out the applications that the last fault was aimed at"`
 
 	one *string // the target for which it held at the last look
-
 }
 
 func (*Probe) Doc() string { return "Check that a probe of your application holds" }
@@ -52,7 +53,7 @@ func (c *Probe) Holds(ctx context.Context, e *lab.Env) error {
 		if err := c.try(ctx, e); err != nil || time.Since(began) >= c.Steady {
 			return err
 		}
-		if lab.Sleep(ctx, 20*time.Millisecond) != nil {
+		if lab.Sleep(ctx, 50*time.Millisecond) != nil {
 			return lab.Failf("probe %s has not held for %s", c.Name, c.Steady)
 		}
 	}
@@ -65,6 +66,9 @@ func (c *Probe) try(ctx context.Context, e *lab.Env) error {
 	samples, err := e.Apps.Probe(ctx, c.Name)
 	if err != nil {
 		return err
+	}
+	if c.Others {
+		samples = slices.DeleteFunc(samples, func(s lab.ProbeSample) bool { return slices.Contains(e.LastTargets, s.Target) })
 	}
 	if len(samples) == 0 {
 		return fmt.Errorf("probe %s has no targets", c.Name)

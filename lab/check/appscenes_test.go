@@ -31,7 +31,7 @@ func (a *probedApps) Probe(ctx context.Context, name string) ([]lab.ProbeSample,
 }
 
 func newProbeScene() scene {
-	setUp := func(_ *testing.T, s *stage) { s.Env = &lab.Env{Apps: &probedApps{}} }
+	setUp := func(_ *testing.T, s *stage) { s.Env = &lab.Env{Apps: &probedApps{}, LastTargets: []string{"b"}} }
 	return scene{name: "probes", setUp: setUp, pairs: []pair{
 		{step: "probe", key: "name", holds: "up", fails: "half", says: "b: down"},
 		{step: "probe name=half", key: "holds", holds: "one", fails: "none", says: "a: holds"},
@@ -39,6 +39,7 @@ func newProbeScene() scene {
 		{step: "probe name=up", key: "says", holds: "ok", fails: "leader", says: "standby"},
 		{step: "probe name=up", key: "lacks", holds: "error", fails: "leader", says: `no "leader"`},
 		{step: "probe lacks=error", key: "name", holds: "up", fails: "half", says: "b: down"},
+		{step: "probe name=half", key: "others", holds: "true", fails: "false", says: "b: down"},
 		{step: "probe name=flapping", key: "steady", holds: "0s", fails: "1m", says: "b: down"},
 	}}
 }

@@ -17,6 +17,8 @@ import (
 // LeasedKeys checks the keys that applications kept alive before the last fault. One that has gone with its lease must be back.
 // A new leased key of the same application under the same parent stands for one of them, because locks and elections name their
 // keys after the lease. A key is only back once its new lease has been renewed.
+//
+// Before the first fault, it holds once an application keeps a leased key alive.
 type LeasedKeys struct {
 	Deleted  bool `doc:"the keys were deleted, so they must come back even if their lease lives"`
 	Optional bool `json:",omitempty" doc:"also pass if the applications kept no leased key alive before the fault"`
@@ -31,8 +33,8 @@ func (c *LeasedKeys) Holds(ctx context.Context, e *lab.Env) error {
 	for _, status := range e.StatusesBefore {
 		before = max(before, status.Revision)
 	}
-	if e.Apps == nil || before == 0 {
-		return errors.New("it needs a drill with applications, and a fault before it")
+	if e.Apps == nil || before == 0 && len(e.StatusesBefore) > 0 {
+		return errors.New("it needs a drill with applications, and a member that answered before the last fault")
 	}
 	names, err := e.Apps.Select(ctx, lab.SelectApps)
 	if err != nil {
@@ -53,19 +55,25 @@ func (c *LeasedKeys) Holds(ctx context.Context, e *lab.Env) error {
 	return c.compare(ctx, cli, before, renewers)
 }
 
-// compare takes the applications that have renewed each lease.
+// compare takes the applications that have renewed each lease. before is 0 if there was no fault.
 func (c *LeasedKeys) compare(ctx context.Context, cli *clientv3.Client, before int64, renewers map[int64]string) error {
 	if len(renewers) == 0 {
 		return c.judgeNoLease()
 	}
 	then, unread := cli.Get(ctx, "", clientv3.WithPrefix(), clientv3.WithRev(before))
-	newer, err := cli.Get(ctx, "", clientv3.WithPrefix(), clientv3.WithMinModRev(before+1))
-	if err := errors.Join(err, unread); err != nil {
-		return err
+	if unread != nil {
+		return unread
 	}
 	keptAlive := slices.DeleteFunc(slices.Clone(then.Kvs), func(kv *mvccpb.KeyValue) bool { return renewers[kv.Lease] == "" })
 	if len(keptAlive) == 0 {
 		return c.judgeNoLease()
+	}
+	if before == 0 {
+		return nil
+	}
+	newer, err := cli.Get(ctx, "", clientv3.WithPrefix(), clientv3.WithMinModRev(before+1))
+	if err != nil {
+		return err
 	}
 
 	leaseNow := map[string]int64{}
@@ -133,5 +141,5 @@ func (c *LeasedKeys) judgeNoLease() error {
 	if c.Optional {
 		return nil
 	}
-	return errors.New("no application kept a leased key alive before the last fault: wait until one does, or set `optional: true`")
+	return errors.New("no application kept a leased key alive before a fault: wait until one does, or set `optional: true`")
 }

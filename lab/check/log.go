@@ -13,7 +13,8 @@ const shortestRunID = 16
 
 // startLine finds what etcd, in JSON or console format, and the programs of Kubernetes log first after each start.
 // etcd 3.4 lacks that line, so the second group is its first one. Later versions log both.
-var startLine = regexp.MustCompile(`((?:"msg":"|\t)Running: ["\t]|\] Version: v[0-9])|((?:"msg":"|\t)configuring peer listeners)`)
+var startLine = regexp.MustCompile(`((?:"msg":"|\t)Running: ["\t]|\] Version: v[0-9]|\] "Starting(?: Kubernetes Scheduler)?" version=|` +
+	`\] "(?:Kubelet version|Version info)" )|((?:"msg":"|\t)configuring peer listeners)`)
 
 // findStarts returns where each run of a process begins in its log.
 func findStarts(log []byte) (starts []int) {

@@ -5,12 +5,14 @@ import (
 	"context"
 	"fmt"
 	"maps"
+	"net/http"
 	"slices"
 	"strconv"
 	"strings"
 
 	"github.com/etcdrill/etcdrill/lab"
 	"github.com/etcdrill/etcdrill/lab/drill"
+	"github.com/etcdrill/etcdrill/lab/kube"
 	"github.com/etcdrill/etcdrill/lab/metrics"
 )
 
@@ -19,6 +21,7 @@ type Metric struct {
 	lab.Zeros
 	Name     string       `need:"yes" zero:"no" doc:"metric, optionally with labels as in PromQL; matching series are added up"`
 	Member   lab.Selector `doc:"members on each of which it must hold (default: all)"`
+	Process  string       `json:",omitempty" zero:"no" oneof:"etcd kube-apiserver" doc:"process to ask (default: etcd); of an API server, only present values"`
 	Increase bool         `doc:"take its increase since the first step, across restarts"`
 	Quantile string       `zero:"no" doc:"take this quantile, such as 0.99 or p99, of what a histogram has observed since the first step"`
 	During   string       `zero:"no" doc:"take the increase or the quantile during this fault or named step"`
@@ -28,7 +31,7 @@ type Metric struct {
 }
 
 // Doc says what the check does.
-func (*Metric) Doc() string { return "Check one of etcd's Prometheus metrics" }
+func (*Metric) Doc() string { return "Check a Prometheus metric of etcd or an API server" }
 
 // Valid refuses arguments that can't be read, or don't go together.
 func (m *Metric) Valid() error {
@@ -37,6 +40,8 @@ func (m *Metric) Valid() error {
 		return nil // The parser says that it is missing.
 	case m.Increase && m.Quantile != "":
 		return lab.KeyErrorf("expected {increase} or {quantile}, not both")
+	case m.isOfAPIServer() && m.isAboutChanges():
+		return lab.KeyErrorf("{increase} and {quantile} are for etcd's metrics only")
 	case m.During != "" && !m.isAboutChanges():
 		return lab.KeyErrorf("{during} needs {increase} or {quantile}. To watch a value for a while, use `for`")
 	}
@@ -62,6 +67,11 @@ func (m *Metric) ValidIn(d *lab.Drill) error {
 }
 
 func (m *Metric) isAboutChanges() bool { return m.Increase || m.Quantile != "" }
+
+func (m *Metric) isOfAPIServer() bool { return m.Process == lab.ProgramAPIServer }
+
+// Needs a lab with API servers, if it asks these.
+func (m *Metric) Needs() []lab.Capability { return lab.NeedsOf(m.Process) }
 
 // metricRule is a Metric whose arguments are parsed.
 type metricRule struct {
@@ -133,6 +143,9 @@ func (m *Metric) Holds(ctx context.Context, e *lab.Env) error {
 	for _, page := range pages {
 		maps.Copy(union, page)
 	}
+	if !rule.isIn(union) && m.isOfAPIServer() {
+		return fmt.Errorf("no API server has a counter or a gauge %s", rule)
+	}
 	if !rule.isIn(union) {
 		return explainAbsence(ctx, e, members[0], rule, union)
 	}
@@ -155,6 +168,13 @@ func (m *Metric) listMembers(ctx context.Context, e *lab.Env) (names []string, e
 	if len(m.Member.Names) > 0 {
 		return m.Member.Names, nil
 	}
+	if m.isOfAPIServer() {
+		servers, err := kube.SelectServers(e.Cluster, m.Member)
+		for _, p := range servers {
+			names = append(names, p.Node.Name)
+		}
+		return names, err
+	}
 	statuses, err := lookAtCluster(ctx, e)
 	for _, s := range statuses {
 		if s.Up || !s.Absent {
@@ -165,6 +185,9 @@ func (m *Metric) listMembers(ctx context.Context, e *lab.Env) (names []string, e
 }
 
 func (m *Metric) read(ctx context.Context, e *lab.Env, member string, q metrics.Query) (metrics.Page, error) {
+	if m.isOfAPIServer() {
+		return scrapeAPIServer(ctx, e, member, q.Name)
+	}
 	if recorder := metrics.FindRecorder(e.Held); recorder.Follows(q) {
 		return recorder.Answer(ctx, member, q)
 	}
@@ -176,6 +199,18 @@ func (m *Metric) read(ctx context.Context, e *lab.Env, member string, q metrics.
 		return nil, err
 	}
 	return metrics.Scrape(ctx, node, q.Name)
+}
+
+func scrapeAPIServer(ctx context.Context, e *lab.Env, node, name string) (metrics.Page, error) {
+	servers, err := kube.SelectServers(e.Cluster, lab.Selector{Names: []string{node}})
+	if err != nil {
+		return nil, err
+	}
+	text, err := kube.Request(ctx, servers[0], http.MethodGet, "/metrics", "", "")
+	if err != nil {
+		return nil, err
+	}
+	return metrics.Parse(text, name)
 }
 
 func (m *Metric) describe(rule metricRule) string {

@@ -18,7 +18,7 @@ type Health struct {
 	lab.Zeros
 	Member  lab.Selector `need:"yes" zero:"no" doc:"members"`
 	Process string       `oneof:"PROGRAMS" doc:"process to query (default: the node's first process, usually etcd)"`
-	Path    string       `default:"readyz" oneof:"livez readyz health" doc:"endpoint to query"`
+	Path    string       `default:"readyz" oneof:"livez readyz health" doc:"endpoint to query; a process without /readyz is asked for /healthz"`
 	Status  int          `min:"100" max:"599" zero:"no" doc:"HTTP status (default: 200, or any with says)"`
 	Says    string       `zero:"no" doc:"text that the verbose response must contain, such as [-]linearizable_read"`
 }
@@ -38,6 +38,9 @@ func (h *Health) Holds(ctx context.Context, e *lab.Env) error {
 	}
 	for _, p := range ps {
 		code, body, err := p.Get(ctx, "/"+h.Path+"?verbose")
+		if code == http.StatusNotFound && h.Path == "readyz" && p.Alive == "/healthz" && h.Status != code {
+			code, body, err = p.Get(ctx, "/healthz?verbose") // A controller manager has no other endpoint.
+		}
 		if err != nil {
 			return fmt.Errorf("could not look: %w", err)
 		}

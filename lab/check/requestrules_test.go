@@ -172,7 +172,8 @@ func TestKeysLeasesAndProbesAreComparedExactly(t *testing.T) {
 		leased("one without a lease", -1, "app/1", 0, 6).fails("leased-keys")
 		l.then("etcd refuses").each(func(m *ruleMember) { m.Refuse(io.EOF) }).cannotTell("leased-keys optional=true")
 		l.then("no fault").StatusesBefore = nil
-		l.cannotTell("leased-keys optional=true", "needs a drill")
+		l.cannotTell("leased-keys")
+		l.then("no fault, and etcd answers").each(func(m *ruleMember) { m.Refuse(nil) }).passes("leased-keys")
 
 		l.then("no targets").cannotTell("probe name=p holds=none")
 		app.samples = []lab.ProbeSample{{Target: "a", Holds: true, Answer: "up"}, {Target: "b", Answered: true, Answer: "up"}, {Target: "c"}}
@@ -201,9 +202,14 @@ type ruleApp struct {
 	samples []lab.ProbeSample
 	broken  error
 	other   *ruleApp
+	usage   lab.Usage
 }
 
-func (a *ruleApp) Usage() lab.Usage { return lab.Usage{KeptAlive: a.leases} }
+func (a *ruleApp) Usage() lab.Usage {
+	usage := a.usage
+	usage.KeptAlive = a.leases
+	return usage
+}
 
 func (a *ruleApp) Find(name string) *lab.App {
 	if name == "other" {

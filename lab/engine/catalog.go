@@ -151,9 +151,10 @@ func NewCatalog() lab.Catalog {
 			"backup":   func() lab.Check { return &check.Backup{} },
 			"file":     func() lab.Check { return &check.File{} },
 
-			"api":       func() lab.Check { return &check.API{} },
-			"api-value": func() lab.Check { return &check.APIValue{} },
-			"api-lease": func() lab.Check { return &check.APILease{} },
+			"api":        func() lab.Check { return &check.API{} },
+			"api-value":  func() lab.Check { return &check.APIValue{} },
+			"api-object": func() lab.Check { return &check.APIObject{} },
+			"api-lease":  func() lab.Check { return &check.APILease{} },
 
 			"api-nodes":     func() lab.Check { return &check.APINodes{} },
 			"api-pods":      func() lab.Check { return &check.APIPods{} },
@@ -167,6 +168,7 @@ func NewCatalog() lab.Catalog {
 			"recovered":   func() lab.Check { return &gameday.Recovered{} },
 			"alert":       func() lab.Check { return &alerts.Alert{} },
 			"probe":       func() lab.Check { return &check.Probe{} },
+			"traffic":     func() lab.Check { return &check.Traffic{} },
 			"leased-keys": func() lab.Check { return &check.LeasedKeys{} },
 
 			"handshake":   func() lab.Check { return &check.Handshake{} },

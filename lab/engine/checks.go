@@ -125,12 +125,41 @@ func (c *checkRun) await(ctx context.Context) error {
 	switch {
 	case err != nil && ctx.Err() != nil:
 		return ctx.Err()
+	case err != nil && c.mayLookLonger():
+		return c.lookLonger(ctx, begin, reason)
 	case err != nil:
 		return fmt.Errorf("within %s: %w", c.step.Within, reason)
 	case took > c.step.Within && !c.seen.InTime:
 		return lab.Failf("within %s: it was first seen to hold after %s, which is too late", c.step.Within, took.Round(time.Millisecond))
 	}
 	return nil
+}
+
+func (c *checkRun) mayLookLonger() bool {
+	return c.session.overtime > 0 && !c.session.NewEnv(c.index).LastFault.IsZero()
+}
+
+// lookLonger finds out whether a check that has failed holds later. It returns the failure either way.
+func (c *checkRun) lookLonger(ctx context.Context, begin time.Time, reason error) error {
+	overtime := c.session.long(c.session.overtime)
+	bound, cancel := context.WithTimeout(ctx, overtime)
+	defer cancel()
+	err := lab.Until(bound, c.step.Name, func(ctx context.Context) error {
+		err := c.call(ctx)
+		if lab.VerdictOf(err) == lab.Fail && ctx.Err() == nil {
+			reason = err
+		}
+		return err
+	})
+	took := time.Since(begin)
+	switch {
+	case ctx.Err() != nil:
+		return ctx.Err()
+	case err != nil:
+		return fmt.Errorf("within %s, nor in %s more: %w", c.step.Within, overtime, reason)
+	}
+	c.journal.Add(lab.Event{Kind: lab.EventLate, Seconds: (took - c.step.Within).Seconds()})
+	return fmt.Errorf("within %s: %w. It held only after %s", c.step.Within, reason, took.Round(time.Second/10))
 }
 
 // sustain calls the check until `for` is over. Each call must hold, and none may have waited out an outage.

@@ -2,12 +2,14 @@ package engine_test
 
 import (
 	"context"
+	"slices"
 	"strings"
 	"testing"
 	"testing/synctest"
 	"time"
 
 	"github.com/etcdrill/etcdrill/lab"
+	"github.com/etcdrill/etcdrill/lab/engine"
 )
 
 // timedCheck always holds. One of its calls is slow.
@@ -102,4 +104,41 @@ func TestForNeedsALookAtItsEnd(t *testing.T) {
 			}
 		})
 	}
+}
+
+func TestOvertimeTellsALateCheckFromOneThatNeverHolds(t *testing.T) {
+	for name, c := range map[string]struct {
+		holdsAfter time.Duration
+		says       string
+	}{
+		"late":  {holdsAfter: 3 * time.Second, says: "It held only after"},
+		"never": {holdsAfter: time.Hour, says: "nor in 5s more"},
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			w := newWorld(t)
+			later := &laterCheck{from: time.Now().Add(c.holdsAfter)}
+			d := w.drill("- break: hurt\n")
+			d.Steps = append(d.Steps, lab.Step{Kind: "check", Name: "later", Args: later, Within: time.Second})
+			r, err := engine.Run(t.Context(), d, w, engine.Options{Parts: w.parts(), Out: w.out, ID: "r1", Overtime: 5 * time.Second})
+			if err != nil || r.Verdict != lab.Fail || !strings.Contains(r.Reason, c.says) {
+				t.Fatalf("%s: got %+v, %v", name, r, err)
+			}
+			isLate := slices.ContainsFunc(w.events(), func(e lab.Event) bool { return e.Kind == lab.EventLate && e.Seconds > 0 })
+			if isLate != (name == "late") {
+				t.Errorf("%s: %+v", name, w.events())
+			}
+		})
+	}
+}
+
+// laterCheck holds from some moment on.
+type laterCheck struct{ from time.Time }
+
+func (*laterCheck) Doc() string { return "holds later" }
+
+func (c *laterCheck) Holds(context.Context, *lab.Env) error {
+	if time.Now().Before(c.from) {
+		return lab.Failf("not yet")
+	}
+	return nil
 }

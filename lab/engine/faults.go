@@ -36,10 +36,11 @@ func (s *Session) injectFault(ctx context.Context, step *lab.Step, index string,
 		return err
 	}
 	before := s.Parts.Look(ctx, s.Cluster)
-	s.mu.Lock()
-	s.before = before
-	s.lastFault = time.Now()
-	s.mu.Unlock()
+	var first *lab.Selector
+	if ts := drill.FindSelectors(v); len(ts) > 0 {
+		first = ts[0]
+	}
+	s.noteFault(before, first)
 	owner := step.As + "-" + index + s.OwnerSuffix
 	args, err := json.Marshal(v)
 	if err != nil {
@@ -50,10 +51,6 @@ func (s *Session) injectFault(ctx context.Context, step *lab.Step, index string,
 		return err
 	}
 	j = s.Journal.At(index, step.As)
-	var first *lab.Selector
-	if ts := drill.FindSelectors(v); len(ts) > 0 {
-		first = ts[0]
-	}
 	e := s.env(step, owner, j, r)
 	e.StatusesBefore = before
 	p := preparedFault{step: step, fault: aimed, first: first, env: e, cleanup: cleanup, journal: j}
@@ -61,6 +58,21 @@ func (s *Session) injectFault(ctx context.Context, step *lab.Step, index string,
 		return s.arm(ctx, p)
 	}
 	return s.inject(ctx, p)
+}
+
+// noteFault keeps what later checks compare with. targets may be nil.
+func (s *Session) noteFault(before []lab.Status, targets *lab.Selector) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.before = before
+	s.lastFault = time.Now()
+	if s.firstFault.IsZero() {
+		s.firstFault = s.lastFault
+	}
+	s.lastTargets = nil
+	if targets != nil {
+		s.lastTargets = targets.Names
+	}
 }
 
 // preparedFault is a fault whose undo is recorded, right before it is injected.

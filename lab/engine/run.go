@@ -37,6 +37,9 @@ type Options struct {
 	// RecordLogs records the ends of the members' raft logs, as a lesson always does. It has no effect on a lab that may
 	// hold a user's data.
 	RecordLogs bool
+	// Overtime is how long a check goes on looking after it has failed its `within`, if a fault came before it. The step fails
+	// all the same, and its report says whether it has held too late, or never.
+	Overtime time.Duration
 	// Then runs after the steps, while the lab is up, and may run more of them; may be nil.
 	Then func(ctx context.Context, s *Session) error
 	// Command, Repeat and Environment are recorded: see lab.RunInfo.
@@ -165,6 +168,9 @@ func (r *run) perform(ctx context.Context) (verdict lab.Verdict, err error) {
 		return lab.Skipped, fmt.Errorf("not possible with these options: %w", err)
 	}
 	if lacks := r.driver.Capabilities(ctx).Lacks(r.drill.AllNeeds()); len(lacks) > 0 {
+		if r.drill.Cluster.Slower > 1 && r.driver.Capabilities(ctx).Lacks([]lab.Capability{lab.CapMembers}) != nil {
+			lacks = append(lacks, "--slow needs that too, because it changes etcd's heartbeat and election timeout")
+		}
 		return lab.Skipped, fmt.Errorf("not possible with driver %s here: %s", r.driver.Name(), strings.Join(lacks, "; "))
 	}
 	lasting := context.WithoutCancel(ctx) // for all that must happen however the run ends
@@ -197,6 +203,7 @@ func (r *run) perform(ctx context.Context) (verdict lab.Verdict, err error) {
 	r.fitElection(c)
 	session := &Session{Cluster: c, Parts: r.parts, Journal: r.journal, Cleanups: OpenCleanupLog(c.Dir), Seed: r.opts.Seed, Ask: r.opts.Ask, HandOver: r.opts.HandOver, Held: &lab.Held{}}
 	defer session.Held.Close()
+	session.overtime = r.opts.Overtime
 	if c.Spec.Target().CanDestroy && cmp.Or(r.opts.Keep, KeepNever) == KeepNever {
 		session.abandoned = ctx
 	}
@@ -234,6 +241,7 @@ func (r *run) perform(ctx context.Context) (verdict lab.Verdict, err error) {
 		return lab.Error, errors.Join(err, session.closeApps(), r.stopLoad(lasting, session))
 	}
 
+	noteRestarts := r.watchComponents(ctx, c)
 	metrics.FindRecorder(session.Held).Begin(ctx, metrics.AllSteps)
 	r.phase("steps")
 	for i := range r.drill.Steps {
@@ -257,6 +265,7 @@ func (r *run) perform(ctx context.Context) (verdict lab.Verdict, err error) {
 
 	r.phase("heal")
 	healed := within(lasting, c.Timeout(deadlineHealAll)+c.StartDelay, session.HealAll)
+	noteRestarts()
 
 	r.phase("end")
 	cleanup = errors.Join(healed, session.closeApps(), r.stopLoad(lasting, session))

@@ -38,15 +38,18 @@ type Session struct {
 
 	abandoned context.Context // ends when nobody needs the lab to be healthy any more; may be nil
 
-	showsResponses bool // see run.recordLogs
+	showsResponses bool          // see run.recordLogs
+	overtime       time.Duration // see Options.Overtime
 
-	mu        sync.Mutex
-	before    []lab.Status
-	lastFault time.Time
-	armed     []*armedFault
-	active    []*activeFault
-	claimed   []string          // keys that the drill writes into an adopted cluster
-	answers   map[string]string // to questions, by their steps
+	mu          sync.Mutex
+	before      []lab.Status
+	lastFault   time.Time
+	firstFault  time.Time
+	lastTargets []string
+	armed       []*armedFault
+	active      []*activeFault
+	claimed     []string          // keys that the drill writes into an adopted cluster
+	answers     map[string]string // to questions, by their steps
 }
 
 // The deadlines of steps that name none.
@@ -183,6 +186,8 @@ func (s *Session) NewEnv(owner string) *lab.Env {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	e.LastFault = s.lastFault
+	e.LastTargets = s.lastTargets
+	e.FirstFault = s.firstFault
 	return e
 }
 

@@ -31,13 +31,23 @@ import (
 )
 
 // Lab is a disposable cluster. Its methods end the test if they fail, so call them from the test's goroutine.
+// In a subtest, use For.
 type Lab struct {
+	*shared
+	t testing.TB
+}
+
+// shared is what the subtests of one lab have in common.
+type shared struct {
 	clients sync.Map // their names
-	t       testing.TB
+	logins  sync.Map // the short names of those that log in
 	binary  string
 	env     []string
 	faults  atomic.Int64
 }
+
+// For returns the same lab for a subtest, so that a failure ends only that.
+func (l *Lab) For(t testing.TB) *Lab { return &Lab{shared: l.shared, t: t} }
 
 // Start starts a lab of three members that ends with the test, or with its process. flags are those of
 // `etcdrill with`, such as "--members=5", "--etcd=3.5.21" or "--control-planes=1".
@@ -86,7 +96,7 @@ func Start(t testing.TB, flags ...string) *Lab {
 	if _, err := fmt.Fscanln(bufio.NewReader(names), &id, &driver); err != nil {
 		t.Fatal("etcdtest: the lab did not start") // the cleanup says why
 	}
-	return &Lab{t: t, binary: binary, env: append(os.Environ(), "ETCDRILL_LAB="+id, "ETCDRILL_DRIVER="+driver)}
+	return &Lab{t: t, shared: &shared{binary: binary, env: append(os.Environ(), "ETCDRILL_LAB="+id, "ETCDRILL_DRIVER="+driver)}}
 }
 
 // Run runs an etcdrill command on the lab, such as ("do", "put", "color", "blue") or ("check", "leader"), and
@@ -133,9 +143,13 @@ func shortName(client string) string {
 
 func (l *Lab) connect(client string) (variables map[string]string) {
 	l.t.Helper()
+	var flags []string
 	l.clients.Store(client, true)
 	client = shortName(client)
-	if err := json.Unmarshal(l.Run("env", "--client", client, "--plain"), &variables); err != nil {
+	if _, hasLogin := l.logins.Load(client); hasLogin {
+		flags = []string{"--login"}
+	}
+	if err := json.Unmarshal(l.Run(append([]string{"env", "--client", client, "--plain"}, flags...)...), &variables); err != nil {
 		l.t.Fatalf("etcdtest: %v", err)
 	}
 	return variables
@@ -145,6 +159,14 @@ func (l *Lab) connect(client string) (variables map[string]string) {
 func (l *Lab) Endpoints(client string) []string {
 	l.t.Helper()
 	return strings.Split(l.connect(client)["ETCDCTL_ENDPOINTS"], ",")
+}
+
+// Login enables authentication, and returns a client's user and password. Clients without a login are refused from then on.
+func (l *Lab) Login(client string) (user, password string) {
+	l.t.Helper()
+	l.logins.Store(shortName(client), true)
+	variables := l.connect(client)
+	return variables["ETCDCTL_USER"], variables["ETCDCTL_PASSWORD"]
 }
 
 // Kubeconfig returns the path of a client's own kubeconfig. The lab needs "--control-planes=1".
@@ -157,7 +179,7 @@ func (l *Lab) Kubeconfig(client string) string {
 	return file
 }
 
-// Env returns both as NAME=VALUE, for a process that the test starts.
+// Env returns all of these as NAME=VALUE, for a process that the test starts.
 func (l *Lab) Env(client string) (env []string) {
 	l.t.Helper()
 	for name, value := range l.connect(client) {

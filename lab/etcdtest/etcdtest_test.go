@@ -53,6 +53,13 @@ func TestLabsInParallel(t *testing.T) {
 			if env := strings.Join(lab.Env("web"), " "); !strings.Contains(env, "ETCDCTL_ENDPOINTS="+web) {
 				t.Errorf("its environment: %s", env)
 			}
+			t.Run("login", func(t *testing.T) {
+				user, password := lab.For(t).Login("web")
+				if env := strings.Join(lab.Env("web"), " "); user != "web" || password == "" || !strings.Contains(env, "PASSWORD="+password) {
+					t.Errorf("user %q has no password in its environment", user)
+				}
+				lab.For(t).Break("expire-tokens", "web")
+			})
 		})
 	}
 }

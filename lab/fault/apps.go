@@ -109,6 +109,9 @@ func (f *appSignal) Heal(ctx context.Context, _ *lab.Env) error {
 	})
 }
 
+// appPatience is the wait for a message on an application's link. That never leaves this process, and the rule's counter decides.
+const appPatience = 20 * time.Millisecond
+
 // appRule is a Cut or Slow between applications and the lab.
 type appRule struct {
 	lab.Fault
@@ -153,7 +156,7 @@ func (f *appRule) Verify(ctx context.Context, e *lab.Env) (lab.Effect, error) {
 				ps = append(ps, p)
 			}
 		}
-		limit := fitPatience(ctx)
+		limit := min(fitPatience(ctx), appPatience)
 		if len(mine) == 0 {
 			limit = time.Second + longestDelay(others)
 		} else if f.rule.Delay > 0 {

@@ -44,6 +44,7 @@ func (c *evaluation) explainSteps(steps []lab.StepReport) {
 		x := explainSpan(span)
 		c.addCircumstances(x, step.Index)
 		if evidence := c.metrics.FindOverload(span); evidence != "" {
+			steps[i].Overload = evidence
 			x.Facts = append(x.Facts, "This machine was overloaded: "+evidence+".")
 		}
 		steps[i].Explanation = x

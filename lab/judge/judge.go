@@ -227,6 +227,7 @@ func (c *evaluation) report() *lab.Report {
 		Elections:     s.elections,
 		Apps:          s.apps,
 		Probes:        s.probes,
+		Kubernetes:    s.kubernetes,
 		GameDay:       c.gameDay,
 		Alerts:        c.alerts,
 		Environment:   s.run.Environment,

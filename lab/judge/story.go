@@ -1,6 +1,7 @@
 package judge
 
 import (
+	"cmp"
 	"fmt"
 	"maps"
 	"math"
@@ -44,6 +45,7 @@ type story struct {
 	waits       waits
 	apps        []lab.AppReport
 	probes      []lab.ProbeReport
+	kubernetes  *lab.KubernetesReport
 }
 
 // readStory reads a journal. It takes whatever is there: a run may end anywhere.
@@ -153,6 +155,15 @@ func readStory(events []lab.Event) *story {
 			if n, ok := s.open[e.Step]; ok && e.Name == lab.NoteRemark {
 				s.steps[n].Remark = e.Text
 			}
+		case lab.EventLate:
+			if n, ok := s.open[e.Step]; ok {
+				s.steps[n].Late = e.Seconds
+			}
+		case lab.EventKubernetes:
+			s.kubernetes = &lab.KubernetesReport{Version: e.Text}
+		case lab.EventRestarted:
+			s.kubernetes = cmp.Or(s.kubernetes, &lab.KubernetesReport{})
+			s.kubernetes.Restarted = append(s.kubernetes.Restarted, e.Process+" of "+e.Host)
 		case lab.EventDone:
 			if n, ok := s.open[e.Step]; ok {
 				delete(s.open, e.Step)

@@ -4,6 +4,8 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"fmt"
+	"slices"
 	"strings"
 
 	"github.com/etcdrill/etcdrill/lab"
@@ -56,4 +58,35 @@ func waitForRenewal(ctx context.Context, server *lab.Process, namespace, name st
 		}
 		return err
 	})
+}
+
+// FindLeaseOfApps returns NAMESPACE/NAME of the only Lease that is not Kubernetes' own. That there is none is a failure.
+func FindLeaseOfApps(ctx context.Context, server *lab.Process) (string, error) {
+	var list struct {
+		Items []struct {
+			Metadata struct{ Namespace, Name string }
+		}
+	}
+	if err := GetObject(ctx, server, "/apis/coordination.k8s.io/v1/leases", &list); err != nil {
+		return "", err
+	}
+	var names []string
+	for _, item := range list.Items {
+		if name := item.Metadata.Namespace + "/" + item.Metadata.Name; !isOwnLease(name) {
+			names = append(names, name)
+		}
+	}
+	switch len(names) {
+	case 0:
+		return "", lab.Failf("no application has a Lease")
+	case 1:
+		return names[0], nil
+	}
+	return "", fmt.Errorf("the applications have several Leases, so name one: %s", lab.JoinFirst(names, 3))
+}
+
+func isOwnLease(name string) bool {
+	prefixes := []string{"kube-node-lease/", "kube-system/apiserver-", "kube-system/" + lab.ProgramControllers,
+		"kube-system/" + lab.ProgramScheduler}
+	return slices.ContainsFunc(prefixes, func(prefix string) bool { return strings.HasPrefix(name, prefix) })
 }

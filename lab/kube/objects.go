@@ -8,7 +8,6 @@ import (
 	"net/http"
 	"net/url"
 	"path"
-	"regexp"
 	"slices"
 	"strings"
 
@@ -57,7 +56,7 @@ func groupPath(version string) string {
 	return "/api/" + version
 }
 
-// findKind finds a kind by a name that kubectl knows too, such as Deployment or deploy.
+// findKind finds a kind by a name that kubectl knows too, such as Deployment, deploy or deployments.apps.
 // No version means the one that the API server prefers.
 func findKind(ctx context.Context, p *lab.Process, version, word string) (kind, error) {
 	versions := []string{version}
@@ -67,14 +66,18 @@ func findKind(ctx context.Context, p *lab.Process, version, word string) (kind, 
 			return kind{}, err
 		}
 	}
+	short, group, hasGroup := strings.Cut(strings.ToLower(word), ".")
 	for _, v := range versions {
+		if hasGroup && path.Dir(v) != group {
+			continue
+		}
 		var list struct{ Resources []kind }
-		if err := GetObject(ctx, p, groupPath(v), &list); err != nil {
+		if err := GetObject(ctx, p, groupPath(v), &list); err != nil && !IsNotFound(err) {
 			return kind{}, fmt.Errorf("kinds of %s: %w", v, err)
 		}
 		for _, k := range list.Resources {
 			names := append(k.ShortNames, k.Name, k.SingularName, strings.ToLower(k.Kind))
-			if !strings.Contains(k.Name, "/") && slices.Contains(names, strings.ToLower(word)) {
+			if !strings.Contains(k.Name, "/") && slices.Contains(names, short) {
 				k.group = groupPath(v)
 				return k, nil
 			}
@@ -120,91 +123,32 @@ func MergeObject(ctx context.Context, server *lab.Process, path string, patch Ob
 	return err
 }
 
-// documentEnd is the line between two documents of a YAML file.
-var documentEnd = regexp.MustCompile(`(?m)^---([ \t].*)?$`)
+// manifestHead is the type of a stored object.
+type manifestHead struct{ APIVersion, Kind string }
 
-// manifestHead is what a manifest must say about an object.
-type manifestHead struct {
-	APIVersion string `yaml:"apiVersion"`
-	Kind       string `yaml:"kind"`
-	Metadata   struct {
-		Name      string `yaml:"name"`
-		Namespace string `yaml:"namespace"`
-	} `yaml:"metadata"`
-}
-
-// SplitManifest splits a manifest into its objects. It refuses what can't be applied.
-func SplitManifest(manifest string) ([]string, error) {
-	var out []string
-	for _, text := range documentEnd.Split(manifest, -1) {
-		var content any
-		if err := lab.DecodeYAML([]byte(text), &content); err != nil {
-			return nil, lab.KeyErrorf("{manifest}: %w", err)
-		}
-		if content == nil {
-			continue
-		}
-		var head manifestHead
-		if err := lab.DecodeYAML([]byte(text), &head); err != nil {
-			return nil, lab.KeyErrorf("{manifest}: %w", err)
-		}
-		if head.APIVersion == "" || head.Kind == "" || head.Metadata.Name == "" {
-			return nil, lab.KeyErrorf("{manifest}: object %d: expected apiVersion, kind and metadata.name", len(out)+1)
-		}
-		out = append(out, text)
-	}
-	if len(out) == 0 {
-		return nil, lab.KeyErrorf("{manifest}: expected at least one object")
-	}
-	return out, nil
-}
-
-// Apply creates or changes the objects of a manifest. It returns their kinds and names.
-func Apply(ctx context.Context, p *lab.Process, manifest string) ([]string, error) {
-	objects, err := SplitManifest(manifest)
+// BeginDeletion asks for the deletion of an object, and returns its path. Finalizers may keep it for a while.
+func BeginDeletion(ctx context.Context, p *lab.Process, word, name string) (string, error) {
+	k, err := findKind(ctx, p, "", word)
 	if err != nil {
-		return nil, err
+		return "", err
 	}
-	var out []string
-	for _, text := range objects {
-		var head manifestHead
-		if err := lab.DecodeYAML([]byte(text), &head); err != nil {
-			return out, err
-		}
-		k, err := findKind(ctx, p, head.APIVersion, head.Kind)
-		if err != nil {
-			return out, err
-		}
-		name := head.Metadata.Name
-		if head.Metadata.Namespace != "" {
-			name = head.Metadata.Namespace + "/" + name
-		}
-		where, err := k.findPath(name)
-		if err != nil {
-			return out, err
-		}
-		if _, err := Request(ctx, p, http.MethodPatch, where+"?fieldManager=etcdrill&force=true", applyType, text); err != nil {
-			return out, fmt.Errorf("%s %s: %w", k.Kind, name, err)
-		}
-		out = append(out, k.Kind+" "+name)
+	where, err := k.findPath(name)
+	if err != nil {
+		return "", err
 	}
-	return out, nil
+	if _, err := Request(ctx, p, http.MethodDelete, where, "", ""); err != nil {
+		return "", fmt.Errorf("%s %s: %w", k.Kind, name, err)
+	}
+	return where, nil
 }
 
 // Delete deletes an object and waits until it is gone.
 func Delete(ctx context.Context, p *lab.Process, word, name string) error {
-	k, err := findKind(ctx, p, "", word)
+	where, err := BeginDeletion(ctx, p, word, name)
 	if err != nil {
 		return err
 	}
-	where, err := k.findPath(name)
-	if err != nil {
-		return err
-	}
-	if _, err := Request(ctx, p, http.MethodDelete, where, "", ""); err != nil {
-		return fmt.Errorf("%s %s: %w", k.Kind, name, err)
-	}
-	return lab.Until(ctx, fmt.Sprintf("%s %s to be gone", k.Kind, name), func(ctx context.Context) error {
+	return lab.Until(ctx, fmt.Sprintf("%s %s to be gone", word, name), func(ctx context.Context) error {
 		_, err := Request(ctx, p, http.MethodGet, where, "", "")
 		if IsNotFound(err) {
 			return nil

@@ -140,14 +140,18 @@ func WaitAlive(ctx context.Context, p *lab.Process) error {
 	})
 }
 
-// Lease is what says which of several controller managers or schedulers works.
+// Lease is what says which of several controller managers, schedulers or operators works.
 type Lease struct {
 	Holder  string `json:"holderIdentity"`
 	Renewed string `json:"renewTime"`
+	Seconds int    `json:"leaseDurationSeconds"`
 }
 
-// GetLease reads a lease of the control plane, such as kube-controller-manager.
+// GetLease reads NAMESPACE/NAME, or a lease of the control plane, such as kube-controller-manager.
 func GetLease(ctx context.Context, p *lab.Process, name string) (Lease, error) {
+	if namespace, rest, found := strings.Cut(name, "/"); found {
+		return readLease(ctx, p, url.PathEscape(namespace), rest)
+	}
 	return readLease(ctx, p, "kube-system", name)
 }
 

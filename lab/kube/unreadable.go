@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"maps"
 	"path"
+	"regexp"
 	"slices"
 	"strings"
 
@@ -22,7 +23,18 @@ const registry = "/registry/"
 // vanish while one looks.
 var internal = []string{"RangeAllocation", "Event", "masterleases", "peerserverleases"}
 
-// storedKind is a kind of objects in etcd, with one of them.
+// encryptedBy matches the beginning of an encrypted value, which names its provider and its key.
+var encryptedBy = regexp.MustCompile(`^k8s:enc:[^:]+:[^:]+:[^:]*:`)
+
+// nameResource reads the kind from the words of a key, as in secrets or widgets.example.com.
+func nameResource(words []string) string {
+	if group := words[2]; strings.Contains(group, ".") {
+		return words[3] + "." + group
+	}
+	return words[2]
+}
+
+// storedKind is a kind of objects in etcd, with one of them. Encrypted ones have no version, and count apart for each key.
 type storedKind struct {
 	version, kind string
 	count         int
@@ -59,7 +71,7 @@ func FindUnreadable(ctx context.Context, c *lab.Cluster, server *lab.Process) ([
 			return nil, err
 		}
 		if why != "" {
-			out = append(out, Unreadable{s.version + " " + s.kind, fmt.Sprintf("%s, %s", lab.Counted(s.count, "object"), why)})
+			out = append(out, Unreadable{strings.TrimSpace(s.version + " " + s.kind), fmt.Sprintf("%s, %s", lab.Counted(s.count, "object"), why)})
 		}
 	}
 	return out, nil
@@ -72,7 +84,11 @@ func (s storedKind) read(ctx context.Context, server *lab.Process, versions []st
 	if i < 0 {
 		return "the API server has no group " + group, nil
 	}
-	k, err := findKind(ctx, server, versions[i], s.kind)
+	version := versions[i]
+	if s.version == "" {
+		version = ""
+	}
+	k, err := findKind(ctx, server, version, s.kind)
 	var unknown *lab.Failure
 	if errors.As(err, &unknown) {
 		return "the API server has no such kind", nil
@@ -107,13 +123,18 @@ func listStoredKinds(ctx context.Context, c *lab.Cluster) ([]storedKind, error) 
 	_, err = etcd.EachKey(ctx, cli, registry, 0, func(kv *mvccpb.KeyValue) {
 		version, kind := ParseType(kv.Value)
 		words := strings.Split(string(kv.Key), "/")
+		group := version + " " + kind
+		if match := encryptedBy.Find(kv.Value); match != nil && len(words) > 3 {
+			version, kind = "", nameResource(words)
+			group = kind + " " + string(match)
+		}
 		if kind == "" || slices.Contains(internal, kind) || slices.Contains(internal, words[2]) {
 			return
 		}
-		s := found[version+" "+kind]
+		s := found[group]
 		if s == nil {
 			s = &storedKind{version: version, kind: kind, example: strings.Join(words[len(words)-2:], "/")}
-			found[version+" "+kind] = s
+			found[group] = s
 		}
 		s.count++
 	})
@@ -125,4 +146,18 @@ func listStoredKinds(ctx context.Context, c *lab.Cluster) ([]storedKind, error) 
 		out = append(out, *found[name])
 	}
 	return out, nil
+}
+
+// ListStoredSecrets lists NAMESPACE/NAME of each Secret that etcd has.
+func ListStoredSecrets(ctx context.Context, c *lab.Cluster) (names []string, _ error) {
+	cli, err := etcd.Client(c)
+	if err != nil {
+		return nil, err
+	}
+	defer func() { _ = cli.Close() }()
+	ctx, cancel := c.WithTimeout(ctx, LookLimit)
+	defer cancel()
+	const prefix = registry + "secrets/"
+	_, err = etcd.EachKey(ctx, cli, prefix, 0, func(kv *mvccpb.KeyValue) { names = append(names, strings.TrimPrefix(string(kv.Key), prefix)) })
+	return names, err
 }

@@ -136,16 +136,16 @@ func TestWatchLease(t *testing.T) {
 
 func TestFindRenewal(t *testing.T) {
 	now := time.Date(2026, 12, 17, 9, 0, 0, 0, time.UTC) // the holder's clock is an hour ahead
-	seen := Lease{"m1", "2026-12-17T10:00:00.000000Z"}
+	seen := Lease{Holder: "m1", Renewed: "2026-12-17T10:00:00.000000Z"}
 	for name, c := range map[string]struct {
 		before, lease Lease
 		want          time.Duration // after seen was renewed
 	}{
 		"the same":         {seen, seen, 0},
-		"renewed just now": {seen, Lease{"m1", "2026-12-17T10:00:30.000000Z"}, 30 * time.Second},
-		"renewed unseen":   {seen, Lease{"m1", "2026-12-17T10:00:02.000000Z"}, 2 * time.Second},
-		"in the future":    {seen, Lease{"m1", "2026-12-17T11:00:00.000000Z"}, 30 * time.Second},
-		"another holder":   {seen, Lease{"m2", "2026-12-17T10:00:02.000000Z"}, 30 * time.Second},
+		"renewed just now": {seen, Lease{Holder: "m1", Renewed: "2026-12-17T10:00:30.000000Z"}, 30 * time.Second},
+		"renewed unseen":   {seen, Lease{Holder: "m1", Renewed: "2026-12-17T10:00:02.000000Z"}, 2 * time.Second},
+		"in the future":    {seen, Lease{Holder: "m1", Renewed: "2026-12-17T11:00:00.000000Z"}, 30 * time.Second},
+		"another holder":   {seen, Lease{Holder: "m2", Renewed: "2026-12-17T10:00:02.000000Z"}, 30 * time.Second},
 		"the first one":    {Lease{}, seen, 30 * time.Second},
 	} {
 		if got := findRenewal(c.before, c.lease, now.Add(-30*time.Second), now); !got.Equal(now.Add(c.want - 30*time.Second)) {

@@ -3,6 +3,7 @@ package kube
 import (
 	"bytes"
 	"context"
+	_ "embed"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -100,14 +101,14 @@ func IsReady(conditions []Condition) bool {
 	return slices.Contains(conditions, Condition{"Ready", "True"})
 }
 
+//go:embed countpods.sh
+var countPodsScript string
+
 // CountPods asks the container runtimes of nodes how many Pods with a label such as app=web
-// run there. No names mean all nodes that run Pods. It needs no API server.
+// have a running container. No names mean all nodes that run Pods. It needs no API server.
 func CountPods(ctx context.Context, c *lab.Cluster, nodes []string, label string) (map[string]int, error) {
 	key, value, _ := strings.Cut(label, "=")
 	filter := fmt.Sprintf(`labels.%q==%q,labels."io.cri-containerd.kind"==sandbox`, key, value)
-	const script = `running=$(ctr -a "$1" -n k8s.io tasks list) && ctr -a "$1" -n k8s.io containers list -q "$2" | while read -r id; do
-	echo "$running" | grep -E "^$id .*RUNNING" || [ $? = 1 ] || exit
-done`
 	var runtimes []*lab.Process
 	for _, p := range FindProcesses(c, lab.ProgramRuntime) {
 		if len(nodes) == 0 || slices.Contains(nodes, p.Node.Name) {
@@ -120,7 +121,7 @@ done`
 		if p.Config == foundRuntimeConfig {
 			socket = "/run/containerd/containerd.sock"
 		}
-		out, err := p.Node.Host.Run(ctx, lab.Cmd{Dir: "/", Argv: []string{"sh", "-c", script, "sh", socket, filter}})
+		out, err := p.Node.Host.Run(ctx, lab.Cmd{Dir: "/", Argv: []string{"sh", "-c", countPodsScript, "sh", socket, filter}})
 		counts[i] = bytes.Count(out.Stdout, []byte("\n"))
 		return err
 	})

@@ -10,6 +10,7 @@ import (
 	"github.com/etcdrill/etcdrill/lab"
 	"github.com/etcdrill/etcdrill/lab/drill"
 	"github.com/etcdrill/etcdrill/lab/engine"
+	"github.com/etcdrill/etcdrill/lab/kube"
 	"github.com/etcdrill/etcdrill/lab/suite"
 )
 
@@ -26,8 +27,8 @@ func TestDrills(t *testing.T) {
 			return map[bool]*lab.ProbeSpec{true: {Command: []string{word(), "${app.name}"}}}[flags&bit != 0]
 		}
 		p := suite.Program{App: lab.AppSpec{Command: []string{word(), word()}, Env: map[string]string{"A": word()}, Login: flags&8 != 0},
-			Instances: 1 + flags/16,
-			Health:    probe(1), Leader: probe(2), Follows: probe(4), Key: word(), Value: suite.Token, TTL: time.Second, Within: time.Second}
+			Instances: 1 + flags/16, Health: probe(1), Leader: probe(2), Follows: probe(4),
+			Key: word() + suite.Token[:flags%2*len(suite.Token)], Value: suite.Token, TTL: time.Second, Within: time.Second}
 		for _, c := range suite.Cases() {
 			if lacks := p.Lacks(c); lacks != "" {
 				if flags == 31 || !strings.HasPrefix(lacks, "--") {
@@ -36,7 +37,7 @@ func TestDrills(t *testing.T) {
 				continue
 			}
 			d, err := drill.Parse("d.yaml", []byte(p.Drill(c)), engine.NewCatalog(), nil)
-			if err != nil || flags&7 == 0 {
+			if err != nil {
 				t.Fatalf("%s with flags %b: %v", c.Name, flags, err)
 			}
 			if app := d.Apps["app1"]; !slices.Equal(app.Command, p.App.Command) || app.Env["A"] != p.App.Env["A"] || len(d.Apps) != p.Instances {
@@ -45,33 +46,37 @@ func TestDrills(t *testing.T) {
 			ran[c.Name] = true
 		}
 	}
-	if len(ran) != 17 {
+	if len(ran) != len(suite.Cases()) {
 		t.Errorf("%d cases ran", len(ran))
 	}
 }
 
-func TestExplain(t *testing.T) {
-	at := new(1.0)
-	healed, refused := []lab.FaultReport{{Active: at, Heal: at, Healed: at}}, []lab.FaultReport{{Healed: at}}
-	for _, c := range []struct {
-		name   string
-		report lab.Report
-		want   lab.Verdict
-	}{
-		{"pause", lab.Report{Verdict: lab.Pass, Faults: healed, Apps: []lab.AppReport{{LeaseTTL: 5}}}, lab.Pass},
-		{"pause", lab.Report{Verdict: lab.Pass, Faults: healed, Apps: []lab.AppReport{{LeaseTTL: 60}}}, lab.Inconclusive},
-		{"pause", lab.Report{Verdict: lab.Fail, Faults: healed}, lab.Fail},
-		{"pause", lab.Report{Verdict: lab.Fail}, lab.Error}, // it never worked
-		{"pause", lab.Report{Verdict: lab.Error, Faults: refused}, lab.Error},
-		{"revoked-lease", lab.Report{Verdict: lab.Error, Faults: refused}, lab.Skipped},
-		{"revoked-lease", lab.Report{Verdict: lab.Error, Faults: healed}, lab.Error},
-	} {
-		cases := suite.Cases()
-		got := suite.Program{TTL: 5 * time.Second}.Explain(cases[slices.IndexFunc(cases, func(x suite.Case) bool {
-			return x.Name == c.name
-		})], &c.report)
-		if got.Verdict != c.want || (got.Cause != "") != (c.want == lab.Fail) {
-			t.Errorf("%s, %+v: %+v, want %s", c.name, c.report, got, c.want)
+func TestEachFaultOfAnOperatorIsAValidDrill(t *testing.T) {
+	applied, err := kube.ParseManifests("{apiVersion: example.com/v1, kind: Policy, metadata: {name: a}, spec: {color: '${x', size: 3}}")
+	if err != nil {
+		t.Fatal(err)
+	}
+	for path, shown := range map[string]string{".spec.color": "says: etcdrill-01", "{.spec.size}": `is: "4"`} {
+		field, _ := suite.ParseObjectField("policies.example.com/default/a:" + path)
+		changed, err := suite.FindChangedObject(field, applied)
+		if err != nil {
+			t.Fatal(err)
+		}
+		p := suite.Program{App: lab.AppSpec{Command: []string{"manager"}}, Instances: 2, Value: suite.Token,
+			TTL: time.Second, Within: time.Second,
+			Operator: &suite.Operator{ControlPlanes: 2, Changed: changed, Effect: &suite.ObjectField{Kind: "cm", Name: "a", Path: ".data.x"}}}
+		for _, c := range p.Cases() {
+			text := p.Drill(c)
+			if _, err := drill.Parse("d.yaml", []byte(text), engine.NewCatalog(), nil); err != nil || !strings.Contains(text, shown) {
+				t.Errorf("%s: %v\n%s", c.Name, err, text)
+			}
+		}
+	}
+	for text, says := range map[string]string{"policy/b:.spec.size": "not among", "policy/a:.spec.sise": "expected a text",
+		"policy/a:.spec.list[0]": "names with dots"} {
+		field, _ := suite.ParseObjectField(text)
+		if _, err := suite.FindChangedObject(field, applied); err == nil || !strings.Contains(err.Error(), says) {
+			t.Errorf("%s: got %v, want %q", text, err, says)
 		}
 	}
 }

@@ -12,6 +12,7 @@ import (
 	"net/http"
 	"net/url"
 	"path"
+	"slices"
 	"strings"
 
 	"github.com/etcdrill/etcdrill/lab"
@@ -69,27 +70,56 @@ const secretsPerPage = 30
 
 // ReadSecrets asks an API server for all Secrets, and returns how many there are. It returns an
 // *UnreadableError if the API server can't decrypt them.
-func ReadSecrets(ctx context.Context, server *lab.Process) (int, error) {
-	n, next := 0, ""
-	for {
-		// This version of the list is read from etcd. The list in memory may be from before.
-		answer, err := kube.Request(ctx, server, http.MethodGet, fmt.Sprintf("/api/v1/secrets?limit=%d&continue=%s", secretsPerPage, url.QueryEscape(next)), "", "")
-		if refused := (*kube.RefusedError)(nil); errors.As(err, &refused) && refused.Code == http.StatusInternalServerError {
-			return 0, &UnreadableError{refused.Error()}
-		}
-		if err != nil {
+//
+// A list may come from the API server's memory, and be from before a restore. So each Secret of the list, and each of stored
+// (NAMESPACE/NAME), is also read alone. That always comes from etcd.
+func ReadSecrets(ctx context.Context, server *lab.Process, stored ...string) (count int, _ error) {
+	listed, err := listSecrets(ctx, server)
+	if err != nil {
+		return 0, err
+	}
+	server = server.KeepConnections(1)
+	for _, name := range slices.Compact(slices.Sorted(slices.Values(append(listed, stored...)))) {
+		namespace, name, _ := strings.Cut(name, "/")
+		_, err := requestSecrets(ctx, server, "/api/v1/namespaces/"+url.PathEscape(namespace)+"/secrets/"+url.PathEscape(name))
+		switch {
+		case err == nil:
+			count++
+		case !kube.IsNotFound(err):
 			return 0, err
+		}
+	}
+	return count, nil
+}
+
+func requestSecrets(ctx context.Context, server *lab.Process, path string) (string, error) {
+	answer, err := kube.Request(ctx, server, http.MethodGet, path, "", "")
+	if refused, ok := errors.AsType[*kube.RefusedError](err); ok && refused.Code == http.StatusInternalServerError {
+		return "", &UnreadableError{refused.Error()}
+	}
+	return answer, err
+}
+
+func listSecrets(ctx context.Context, server *lab.Process) (names []string, _ error) {
+	for next := ""; ; {
+		answer, err := requestSecrets(ctx, server, fmt.Sprintf("/api/v1/secrets?limit=%d&continue=%s", secretsPerPage, url.QueryEscape(next)))
+		if err != nil {
+			return nil, err
 		}
 		var list struct {
 			Metadata struct{ Continue string }
-			Items    []struct{}
+			Items    []struct {
+				Metadata struct{ Namespace, Name string }
+			}
 		}
 		if err := json.Unmarshal([]byte(answer), &list); err != nil {
-			return 0, fmt.Errorf("%s: list of Secrets: %w", server, err)
+			return nil, fmt.Errorf("%s: list of Secrets: %w", server, err)
 		}
-		n += len(list.Items)
+		for _, item := range list.Items {
+			names = append(names, item.Metadata.Namespace+"/"+item.Metadata.Name)
+		}
 		if next = list.Metadata.Continue; next == "" {
-			return n, nil
+			return names, nil
 		}
 	}
 }

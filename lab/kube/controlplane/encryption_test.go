@@ -2,6 +2,7 @@ package controlplane
 
 import (
 	"encoding/json"
+	"errors"
 	"fmt"
 	"net/http"
 	"net/http/httptest"
@@ -23,7 +24,8 @@ func TestReadSecrets(t *testing.T) {
 		to := min(from+limit, all)
 		items := make([]kube.Object, to-from)
 		for i := range items {
-			items[i] = kube.Object{"data": kube.Object{"value": strings.Repeat("a", 50_000)}}
+			items[i] = kube.Object{"metadata": kube.Object{"name": fmt.Sprint(from + i)},
+				"data": kube.Object{"value": strings.Repeat("a", 50_000)}}
 		}
 		meta := kube.Object{}
 		if to < all {
@@ -47,5 +49,20 @@ func TestIsSecret(t *testing.T) {
 	}
 	if !IsSecret("/other", []byte(`{"kind": "Secret", "apiVersion": "v1"}`)) {
 		t.Error("a Secret under another key was not recognised")
+	}
+}
+
+func TestASecretIsReadFromEtcdAndNotFromTheList(t *testing.T) {
+	s := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		if strings.HasSuffix(r.URL.Path, "/secrets/restored") {
+			http.Error(w, "not transformable", http.StatusInternalServerError)
+			return
+		}
+		fmt.Fprint(w, `{"items": []}`)
+	}))
+	defer s.Close()
+	server := &lab.Process{Node: &lab.Node{Host: testenv.Host{}}, URLs: []string{s.URL}}
+	if _, err := ReadSecrets(t.Context(), server, "default/restored"); !errors.As(err, new(*UnreadableError)) {
+		t.Errorf("got %v", err)
 	}
 }

@@ -43,6 +43,9 @@ func WrongFlag(c *cobra.Command, err error) *exit.Error {
 	if refusal := refuseWayIn(c, err); refusal != nil {
 		return refusal
 	}
+	if words := c.Flags().Args(); c.HasAvailableSubCommands() && len(words) > 0 && c.ValidateArgs(words) != nil {
+		return wrongCommand(c, words) // The flag is one of the command that was meant.
+	}
 	var value *pflag.InvalidValueError
 	if !errors.As(err, &value) {
 		return exit.Usagef("%s%s", err, suggestFlag(c, err)).Advise("%s --help", c.CommandPath())

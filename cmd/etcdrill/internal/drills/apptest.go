@@ -13,6 +13,7 @@ import (
 
 	"github.com/google/shlex"
 	"github.com/spf13/cobra"
+	"github.com/spf13/pflag"
 
 	"github.com/etcdrill/etcdrill/cmd/etcdrill/internal/cli"
 	"github.com/etcdrill/etcdrill/lab"
@@ -26,10 +27,11 @@ type appTest struct {
 	commands
 	program                       suite.Program
 	probe, leader, follows, setup string
-	env, files, only              []string
+	env, files, only, apply       []string
 	skip, accept                  []string
 	tls, print, all               bool
 	parallel, times, slow         int
+	controlPlanes                 int
 	out                           string
 }
 
@@ -37,7 +39,7 @@ func (a commands) test() *cobra.Command {
 	t := &appTest{commands: a}
 	cmd := &cobra.Command{
 		Use:   "test [flags] -- COMMAND [ARG...]",
-		Short: "Test your application against etcd faults",
+		Short: "Test your application or operator against etcd faults",
 		Long: `test starts your program against a new lab for each fault, and checks that it
 recovers. A program that exits fails. Faults that none of your probes can judge
 are skipped. The exit codes are those of run.
@@ -47,9 +49,14 @@ probes may also use ${etcd.endpoints}, ${etcd.hosts}, ${app.port} (a free port),
 ${app.name} and ${app.dir}. Put them in single quotes, so that your shell leaves
 them alone. More: etcdrill help applications.
 
-Faults: ` + strings.Join(caseNames(), ", ") + ".",
+Faults: ` + strings.Join(nameCases(suite.Cases()), ", ") + `.
+
+Test your operator with --control-planes 1. It gets $KUBECONFIG, and --follows names
+the field to change and where it must show: widget/a:.spec.x=configmap/a:.data.x.
+
+Faults of operators: ` + strings.Join(nameCases(suite.OperatorCases()), ", ") + ".",
 		RunE: func(cmd *cobra.Command, args []string) error {
-			cases, err := t.check(args)
+			cases, err := t.check(cmd.Flags(), args)
 			if err != nil {
 				return err
 			}
@@ -66,8 +73,8 @@ Faults: ` + strings.Join(caseNames(), ", ") + ".",
 	f.StringVar(&t.follows, "follows", "", "in `KEY=URL`, the URL (or a command) must show what etcdrill last wrote to the key")
 	f.StringVar(&p.Value, "value", suite.Token, "what to write to that key; "+suite.Token+" stands for the word that must show")
 	f.IntVar(&p.Instances, "instances", 1, "run this many copies of the program")
-	f.DurationVar(&p.TTL, "ttl", 5*time.Second, "TTL of the program's leases")
-	f.DurationVar(&p.Within, "within", 0, "time that the program has to recover (default: the TTL and 15s)")
+	f.DurationVar(&p.TTL, "ttl", 5*time.Second, "TTL of the program's leases; for an operator, 15s unless given")
+	f.DurationVar(&p.Within, "within", 0, "time that the program has to recover (default: the TTL and 15s, or 30s for an operator)")
 	f.StringArrayVar(&t.env, "env", nil, "set `NAME=VALUE` for the program (repeatable)")
 	f.StringArrayVar(&t.files, "file", nil, "copy this `file` to ${app.dir}, with its placeholders filled (repeatable)")
 	f.StringVar(&t.setup, "setup", "", "run this `command` before the program starts, such as etcdctl put")
@@ -78,34 +85,34 @@ Faults: ` + strings.Join(caseNames(), ", ") + ".",
 	f.BoolVar(&t.all, "all", false, "also run the everyday faults: the last five above")
 	f.StringSliceVar(&t.skip, "skip", nil, "leave out these `faults`")
 	f.StringSliceVar(&t.accept, "accept", nil, "report a failure of these `faults`, but count it as skipped")
-	f.DurationVar(&p.Overlap, "overlap", 0, "tolerate two leaders for this long")
+	f.DurationVar(&p.Overlap, "overlap", 0, "tolerate two leaders for this long (default: 0s, or the TTL for an operator)")
+	f.IntVar(&t.controlPlanes, "control-planes", 0, "test an operator, in a lab with this many API servers")
+	f.StringArrayVar(&t.apply, "apply", nil, "apply the manifests of this file or `directory` before the operator starts (repeatable)")
 	f.IntVar(&p.Members, "members", 3, "size of the lab")
 	f.IntVar(&t.times, "times", 1, "run each fault this often")
 	f.IntVar(&t.slow, "slow", 1, "on a slow machine: make all times this many times as long")
 	f.BoolVar(&p.App.Bridge, "bridge", false, "the program is in a container on a Docker bridge (default: if the command says so)")
 	f.BoolVar(&t.print, "print", false, "print the drills instead of running them")
-	f.IntVar(&t.parallel, "parallel", 0, "run this many faults at once (default: 3 if the program uses ${app.port}, else 1)")
+	f.IntVar(&t.parallel, "parallel", 0, "run this many faults at once (default: 1, or more if the program uses ${app.port})")
 	cli.EtcdFlag(cmd, &p.Etcd)
 	OutFlag(cmd, &t.out)
-	_ = cmd.RegisterFlagCompletionFunc("only", cobra.FixedCompletions(caseNames(), cobra.ShellCompDirectiveNoFileComp))
+	_ = cmd.RegisterFlagCompletionFunc("only", cobra.FixedCompletions(nameCases(suite.Cases()), cobra.ShellCompDirectiveNoFileComp))
 	return cmd
 }
 
-func caseNames() (names []string) {
-	for _, c := range suite.Cases() {
+func nameCases(cases []suite.Case) (names []string) {
+	for _, c := range cases {
 		names = append(names, c.Name)
 	}
 	return names
 }
 
 // check completes the program from the flags, and returns the cases that were chosen.
-func (t *appTest) check(args []string) (cases []suite.Case, err error) {
+func (t *appTest) check(flags *pflag.FlagSet, args []string) (cases []suite.Case, err error) {
 	p := &t.program
 	switch {
 	case len(args) == 0:
 		return nil, exit.Usagef("test: expected the command that starts your program").Advise("etcdrill test --probe http://127.0.0.1:8080/health -- ./my-service")
-	case t.probe+t.leader+t.follows == "":
-		return nil, exit.Usagef("test: nothing would tell whether %s works", args[0]).Advise("add --probe, --leader or --follows before the command")
 	case p.Instances < 1 || p.Instances > 9:
 		return nil, exit.Usagef("--instances %d: expected 1 to 9", p.Instances)
 	case p.Members < 3 || p.Members > 9:
@@ -119,6 +126,9 @@ func (t *appTest) check(args []string) (cases []suite.Case, err error) {
 	}
 	if _, err := exec.LookPath(args[0]); err != nil && !t.print {
 		return nil, exit.Usagef("test: %s", err).Advise("give the program and its arguments as separate words, such as -- ./my-service --verbose")
+	}
+	if err := t.readOperator(flags); err != nil {
+		return nil, err
 	}
 	p.App.Command, p.App.Plain, p.Within = args, !t.tls, cmp.Or(p.Within, p.TTL+15*time.Second)
 	if err := t.readSettings(); err != nil {
@@ -137,15 +147,16 @@ func usesBridge(command string) bool {
 }
 
 func (t *appTest) chooseCases() ([]suite.Case, error) {
+	known := nameCases(t.program.Cases())
 	for flag, names := range map[string][]string{"--only": t.only, "--skip": t.skip, "--accept": t.accept} {
 		for i, name := range names {
 			names[i] = strings.ToLower(strings.TrimSpace(name))
-			if !slices.Contains(caseNames(), names[i]) {
-				return nil, exit.Usagef("%s: there is no fault %q%s", flag, name, drill.ListChoices(name, caseNames()))
+			if !slices.Contains(known, names[i]) {
+				return nil, exit.Usagef("%s: there is no fault %q%s", flag, name, drill.ListChoices(name, known))
 			}
 		}
 	}
-	return slices.DeleteFunc(suite.Cases(), func(c suite.Case) bool {
+	return slices.DeleteFunc(t.program.Cases(), func(c suite.Case) bool {
 		isChosen := t.all || !c.Optional
 		if t.only != nil {
 			isChosen = slices.Contains(t.only, c.Name)

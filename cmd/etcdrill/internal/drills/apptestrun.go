@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"runtime"
 	"slices"
 	"strings"
 
@@ -39,12 +40,11 @@ func (t *appTest) run(ctx context.Context, cases []suite.Case) error {
 	if err != nil {
 		return err
 	}
-	if t.parallel == 0 && strings.Contains(strings.Join(t.program.App.Texts(), " "), "${app.port}") {
-		t.parallel = 3
-	}
+	t.parallel = cmp.Or(t.parallel, t.chooseParallel())
 
 	b := &Batch{App: t.App, Driver: drv, Out: t.out, Keep: engine.KeepNever, Quiet: !t.Verbose || t.parallel > 1, Apps: apps.Start}
 	b.Many = true
+	b.Overtime = t.program.Overtime()
 	b.Ended = func(*lab.Report, string) {}
 	b.Revise = func(report *lab.Report) {
 		if r.judge(report).Unstarted {
@@ -65,6 +65,17 @@ func (t *appTest) run(ctx context.Context, cases []suite.Case) error {
 		ended = cmp.Or[error](ended, &exit.Error{Code: exit.Trouble})
 	}
 	return cmp.Or(r.writeEnd(r.summarize(b), len(b.reports) > 0), ended)
+}
+
+// chooseParallel counts on faults that mostly wait. An API server needs both processors of a small machine for its start.
+func (t *appTest) chooseParallel() int {
+	switch {
+	case !strings.Contains(strings.Join(t.program.App.Texts(), " "), "${app.port}"):
+		return 1 // Its instances may need the same port.
+	case t.program.Operator != nil:
+		return min(4, max(1, runtime.NumCPU()/2))
+	}
+	return 6
 }
 
 func (r *testRun) listJobs(cases []suite.Case) (work []Job, _ error) {
@@ -134,6 +145,9 @@ func (r *testRun) summarize(b *Batch) *results.Result {
 		if one.Fix != "" {
 			run.Advice = []string{labelCause(one) + " " + one.Cause, "Fix: " + one.Fix}
 		}
+		if one.Overload != "" {
+			run.Advice = append(run.Advice, describeOverload(one))
+		}
 	}
 	return results.New(in)
 }
@@ -175,6 +189,13 @@ func labelCause(r suite.Result) string {
 	return "Usual cause:"
 }
 
+func describeOverload(r suite.Result) string {
+	if r.Overload == "" {
+		return ""
+	}
+	return "This machine was overloaded: " + r.Overload + ". Try --parallel 1, or --slow 3."
+}
+
 // repeatOnly is the command line with --only for one fault.
 func repeatOnly(args []string, fault string) []string {
 	own, program := cli.SplitAtDashes(args)
@@ -185,7 +206,11 @@ func repeatOnly(args []string, fault string) []string {
 
 func (t *appTest) writeResult(r suite.Result) {
 	if r.Verdict == lab.Skipped {
-		fmt.Fprintf(t.Out, "%-7s %-15s %s\n", r.Verdict, r.Fault, lab.Printable(r.Reason))
+		lead := fmt.Sprintf("%-7s %-15s ", r.Verdict, r.Fault)
+		for _, line := range drill.Wrap(lab.Printable(r.Reason), min(cli.TerminalWidth(os.Stdout, 80), 100)-len(lead)) {
+			fmt.Fprintln(t.Out, lead+line)
+			lead = strings.Repeat(" ", len(lead))
+		}
 		return
 	}
 	word := string(r.Verdict)
@@ -196,7 +221,7 @@ func (t *appTest) writeResult(r suite.Result) {
 	if r.Verdict == lab.Pass {
 		return
 	}
-	for _, part := range [][2]string{{"Saw:", r.Reason}, {labelCause(r), r.Cause}, {"Fix:", r.Fix},
+	for _, part := range [][2]string{{"Saw:", r.Reason}, {labelCause(r), r.Cause}, {"Fix:", r.Fix}, {"Note:", describeOverload(r)},
 		{"Report:", filepath.Join(r.Report, reports.FileHTML)}} {
 		for _, line := range drill.Wrap(lab.Printable(part[1]), min(cli.TerminalWidth(os.Stdout, 80), 100)-16) {
 			fmt.Fprintf(t.Out, "  %-13s%s\n", part[0], line)

@@ -195,6 +195,7 @@ type Batch struct {
 	Tell     func(lab.Event)                              // also gets each event; may be nil
 	Apps     lab.AppStarter                               // nil: drills may not run commands
 	Then     func(context.Context, *engine.Session) error // see engine.Options
+	Overtime time.Duration                                // see engine.Options
 	Revise   func(*lab.Report)                            // is called before a report is saved; may be nil
 	// Ended gets each report instead of the screen, one at a time; may be nil.
 	Ended func(r *lab.Report, dir string)
@@ -328,6 +329,7 @@ func (b *Batch) One(ctx context.Context, j Job) {
 	o := engine.Options{
 		Out: b.Out, ID: cmp.Or(j.ID, b.newID(j.Drill.Name)), Seed: j.Seed, Keep: b.Keep,
 		Command: os.Args, Repeat: j.Repeat, Environment: b.describeEnvironment(j), Parts: &parts, Apps: b.Apps, Then: b.Then,
+		Overtime: b.Overtime,
 	}
 	if o.Repeat == nil {
 		o.Repeat = append([]string{"etcdrill"}, os.Args[1:]...)

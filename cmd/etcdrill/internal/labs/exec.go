@@ -133,17 +133,22 @@ func (a commands) clientEnv(ctx context.Context, c *lab.Cluster) ([]string, erro
 }
 
 // namedClientEnv is the environment of a client with endpoints of its own.
-func (a commands) namedClientEnv(ctx context.Context, c *lab.Cluster, name string, plain bool) (env []string, err error) {
+func (a commands) namedClientEnv(ctx context.Context, c *lab.Cluster, client stepRequest) (env []string, err error) {
 	if !hasServer(c) {
 		return nil, exit.Usagef("--client: only a lab of `etcdrill with` has named clients").Advise("`etcdrill with -- bash` starts a shell with such a lab")
 	}
-	variables, err := askServer(ctx, a.App, c, stepRequest{Client: name, Plain: plain})
+	variables, err := askServer(ctx, a.App, c, client)
 	if err != nil {
 		return nil, cli.Judged("--client", err)
 	}
 	for _, key := range []string{"ETCDCTL_ENDPOINTS", "ETCDCTL_CACERT", "ETCDCTL_CERT", "ETCDCTL_KEY", "KUBECONFIG"} {
 		if value := variables[key]; value != "" || key != "KUBECONFIG" { // empty ones replace those of the lab
 			env = append(env, key+"="+value)
+		}
+	}
+	for _, key := range []string{"ETCDCTL_USER", "ETCDCTL_PASSWORD"} {
+		if client.Login {
+			env = append(env, key+"="+variables[key])
 		}
 	}
 	return env, nil
@@ -196,9 +201,13 @@ the embedded one is appended to PATH. kubectl comes from the cache filled by
 	unset := cmd.Flags().Bool("unset", false, "print the commands that unset the variables")
 	client := cmd.Flags().String("client", "", "in etcdrill with: print the endpoints of a client of this `name`, which faults can hit alone")
 	plain := cmd.Flags().Bool("plain", false, "with --client: make http endpoints, even if the lab uses TLS")
+	login := cmd.Flags().Bool("login", false, "with --client: enable authentication, and print a user and a password for the client")
 	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
 		if *plain && *client == "" {
 			return exit.Usagef("--plain: expected --client as well")
+		}
+		if *login && *client == "" {
+			return exit.Usagef("--login: expected --client as well")
 		}
 		if *unset {
 			keys := []string{"ETCDCTL_ENDPOINTS", "ETCDCTL_CACERT", "ETCDCTL_CERT", "ETCDCTL_KEY", "ETCDRILL_DRIVER", "ETCDRILL_LAB", "KUBECONFIG"}
@@ -219,7 +228,7 @@ the embedded one is appended to PATH. kubectl comes from the cache filled by
 		}
 		var env []string
 		if *client != "" {
-			env, err = a.namedClientEnv(cmd.Context(), c, *client, *plain)
+			env, err = a.namedClientEnv(cmd.Context(), c, stepRequest{Client: *client, Plain: *plain, Login: *login})
 		} else {
 			env, err = a.clientEnv(cmd.Context(), c)
 		}

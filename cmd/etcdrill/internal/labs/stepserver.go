@@ -41,6 +41,7 @@ type stepRequest struct {
 	Step   *lab.Step
 	Client string
 	Plain  bool
+	Login  bool
 }
 
 type stepAnswer struct {
@@ -92,10 +93,8 @@ func (h *stepServer) serve(ctx context.Context, s *engine.Session) (stop func(),
 func (h *stepServer) handle(ctx context.Context, s *engine.Session, q stepRequest, answer *stepAnswer) (err error) {
 	switch {
 	case q.Client != "":
-		if answer.Env, err = s.Apps.Connect(q.Client, q.Plain); err != nil {
-			return exit.Usagef("%s", err)
-		}
-		return nil
+		answer.Env, err = connectClient(ctx, s.Apps, q)
+		return err
 	case q.Step == nil:
 		return s.HealAll(ctx)
 	}
@@ -122,6 +121,22 @@ func (h *stepServer) handle(ctx context.Context, s *engine.Session, q stepReques
 	answer.Events = h.events[index]
 	delete(h.events, index)
 	return err
+}
+
+// connectClient returns the environment of a client.
+func connectClient(ctx context.Context, apps lab.Apps, q stepRequest) (map[string]string, error) {
+	env, err := apps.Connect(q.Client, q.Plain)
+	if err != nil {
+		return nil, exit.Usagef("%s", err)
+	}
+	giver, canGive := apps.(lab.LoginGiver)
+	if !q.Login || !canGive {
+		return env, nil
+	}
+	if err := giver.GiveLogin(ctx, q.Client); err != nil {
+		return nil, err
+	}
+	return apps.Connect(q.Client, q.Plain)
 }
 
 // hasServer tells whether a lab is one of `etcdrill with`.

@@ -1,0 +1,84 @@
+package apps
+
+import (
+	"maps"
+	"slices"
+
+	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
+
+	"github.com/etcdrill/etcdrill/lab"
+)
+
+// watchStream has the watches of one stream. etcd confirms them in the order of their requests. The lock of traffic guards it.
+type watchStream struct {
+	requested []lab.KeyRange
+	open      map[int64]lab.KeyRange
+}
+
+func (t *traffic) noteWatch(member string) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	t.watched = member
+}
+
+func (t *traffic) noteWatchRequest(s *watchStream, request *pb.WatchRequest) {
+	create := request.GetCreateRequest()
+	if create == nil {
+		return
+	}
+	keys := lab.KeyRange{Key: string(create.Key), End: string(create.RangeEnd)}
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	t.streams[s] = true
+	s.requested = append(s.requested, keys)
+	t.canceled = slices.DeleteFunc(t.canceled, keys.Overlaps)
+}
+
+func (t *traffic) noteWatchAnswer(s *watchStream, answer *pb.WatchResponse) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	if answer.Created {
+		t.record(lab.AnswerWatch, answerInterval)
+		s.confirm(answer.WatchId)
+	}
+	if answer.CompactRevision > 0 {
+		t.record(lab.AnswerCompacted, answerInterval)
+	}
+	if !answer.Canceled {
+		return
+	}
+
+	keys, isKnown := s.open[answer.WatchId]
+	delete(s.open, answer.WatchId)
+	isByEtcd := answer.CompactRevision > 0 || answer.CancelReason != ""
+	if isKnown && isByEtcd && !slices.Contains(t.canceled, keys) && !t.isWatched(keys) {
+		t.canceled = append(t.canceled, keys)
+	}
+}
+
+// isWatched needs the lock. The end of a watch may arrive after the request for its successor.
+func (t *traffic) isWatched(keys lab.KeyRange) bool {
+	for s := range t.streams {
+		if slices.ContainsFunc(slices.AppendSeq(slices.Clone(s.requested), maps.Values(s.open)), keys.Overlaps) {
+			return true
+		}
+	}
+	return false
+}
+
+func (t *traffic) noteStreamEnd(s *watchStream) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	delete(t.streams, s)
+}
+
+func (s *watchStream) confirm(id int64) {
+	if len(s.requested) == 0 {
+		return
+	}
+	if s.open == nil {
+		s.open = map[int64]lab.KeyRange{}
+	}
+	s.open[id] = s.requested[0]
+	s.requested = s.requested[1:]
+}
