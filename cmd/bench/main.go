@@ -64,6 +64,8 @@ func (b *bench) measurements() []measurement {
 		{"local", "drill", func(ctx context.Context) error { return b.drill(ctx, "local") }},
 		{"local", "fault", func(ctx context.Context) error { return b.fault(ctx, b.driver) }},
 		{"local", "ending", func(ctx context.Context) error { return b.ending(ctx, b.driver) }},
+		{"local", "apptest", b.appTest},
+		{"local", "client-cut", b.clientCut},
 		{"local", "load", b.load},
 		{"local", "recording", b.recording},
 		{"local", "snapshot", b.snapshot},
