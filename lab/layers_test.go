@@ -97,7 +97,8 @@ var may = map[string]struct {
 		"faults for clients are made of other faults and of actions"},
 	"lab/suite":    {[]string{"lab", "lab/drill", "lab/kube"}, "it writes drills and reads their reports, whatever runs them"},
 	"lab/etcdtest": {nil, "a module of its own, which adds nothing to the go.mod of its users"},
-	"drivers/apps": {[]string{"lab", "lab/address", "lab/drill", "lab/pki", "lab/etcd", "lab/kube", "drivers/internal"}, "applications run on this machine, whatever the driver is"},
+	"drivers/apps": {[]string{"lab", "lab/address", "lab/drill", "lab/pki", "lab/etcd", "lab/kube", "drivers/internal"},
+		"applications run on this machine, whatever the driver is"},
 
 	"lab/hunt": {[]string{"lab", "lab/exit", "lab/hostfs", "lab/versions", "lab/drill", "lab/engine", "lab/judge", "lab/etcd/release", "lab/kube", "lab/inspect/knownbugs", "lab/backup", "lab/hunt", "reports"},
 		"a hunt runs drills on the driver that it is given, and gives reports plain data"},
