@@ -89,8 +89,11 @@ func newFigureTable(r *lab.Report) figureTable {
 // requests over all members, so one silent member spoils a share of them.
 func describePartialOutage(r *lab.Report, p lab.Period) string {
 	const notableShare, notableSeconds = 0.1, 5
+	if r.EtcdNoWrites == nil || p.NoWrites == nil {
+		return ""
+	}
 	share, length := p.Requests.FailedShare(), p.End-p.Start
-	if r.EtcdNoWrites == nil || p.NoWrites == nil || share < notableShare || length < notableSeconds {
+	if share < notableShare || length < notableSeconds {
 		return ""
 	}
 	if p.NoWrites.AtLeast > share*length/2 {

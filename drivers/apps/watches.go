@@ -51,7 +51,10 @@ func (t *traffic) noteWatchAnswer(s *watchStream, answer *pb.WatchResponse) {
 	keys, isKnown := s.open[answer.WatchId]
 	delete(s.open, answer.WatchId)
 	isByEtcd := answer.CompactRevision > 0 || answer.CancelReason != ""
-	if isKnown && isByEtcd && !slices.Contains(t.canceled, keys) && !t.isWatched(keys) {
+	if !isKnown || !isByEtcd {
+		return
+	}
+	if !slices.Contains(t.canceled, keys) && !t.isWatched(keys) {
 		t.canceled = append(t.canceled, keys)
 	}
 }

@@ -38,7 +38,9 @@ func (h *Health) Holds(ctx context.Context, e *lab.Env) error {
 	}
 	for _, p := range ps {
 		code, body, err := p.Get(ctx, "/"+h.Path+"?verbose")
-		if code == http.StatusNotFound && h.Path == "readyz" && p.Alive == "/healthz" && h.Status != code {
+		isMissing := code == http.StatusNotFound && h.Status != code
+		hasSubstitute := h.Path == "readyz" && p.Alive == "/healthz"
+		if isMissing && hasSubstitute {
 			code, body, err = p.Get(ctx, "/healthz?verbose") // A controller manager has no other endpoint.
 		}
 		if err != nil {

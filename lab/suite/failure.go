@@ -67,7 +67,8 @@ func (f failure) hasGivenUp() bool {
 // findCause returns the cause that the program's traffic shows, and its fix. They are empty if it shows none.
 func (f failure) findCause(c Case) (cause, fix string) {
 	watched, compacted, leased := f.last[lab.AnswerWatch], f.last[lab.AnswerCompacted], f.last[lab.AnswerLease]
-	lostLease := c.expires && f.hadLease() && (f.topic == aboutLease || f.topic == aboutHealth)
+	mayBeAboutLease := f.topic == aboutLease || f.topic == aboutHealth
+	lostLease := c.expires && f.hadLease() && mayBeAboutLease
 	switch {
 	case f.hasExited:
 		return "", ""
