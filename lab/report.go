@@ -55,8 +55,8 @@ type Report struct {
 	AtFailure     []Status      `json:"members_at_failure,omitempty"` // when the first step that did not pass had ended
 	Faults        []FaultReport `json:"faults"`
 	Outages       []Outage      `json:"outages"`
-	WriteOutage   *float64      `json:"write_outage_s"`                // longest write outage; null without a measurement
-	EtcdOutage    *float64      `json:"etcd_write_outage_s,omitempty"` // longest write outage of etcd, where the clients use Kubernetes
+	WriteOutage   *float64      `json:"write_outage_s"`                // the lower bound of NoWrites; null without a measurement
+	EtcdOutage    *float64      `json:"etcd_write_outage_s,omitempty"` // the lower bound of EtcdNoWrites
 	LongestOutages
 	Resolution    float64            `json:"resolution_s"` // how finely outages were measured: probe interval + back-off
 	Ops           int                `json:"ops"`

@@ -51,8 +51,8 @@ func RunRehearsal(ctx context.Context, a *cli.App, drv lab.Driver, d *lab.Drill,
 	}
 	if !a.JSON() {
 		WriteStepTimes(a.Out, steps, nil)
-		if r.WriteOutage != nil {
-			fmt.Fprintf(a.Out, "longest time without an accepted write: %.2fs\n", *r.WriteOutage)
+		if r.NoWrites != nil {
+			fmt.Fprintf(a.Out, "longest time without an accepted write: %s\n", r.NoWrites)
 		}
 	}
 	return steps, ended
