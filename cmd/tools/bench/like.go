@@ -16,7 +16,9 @@ import (
 
 // like measures `run leader-kill --like` until its first step, against etcdutl snapshot restore and the start of three members.
 func (b *bench) like(ctx context.Context) error {
-	e, down, err := b.upFilled(ctx, "bench-like", lab.Spec{Quota: 8 << 30}, 1, 1024)
+	spec := newSpec(3)
+	spec.Quota = 8 << 30
+	e, down, err := b.upFilled(ctx, "bench-like", spec, 1, 1024)
 	if err != nil {
 		return err
 	}

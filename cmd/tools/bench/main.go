@@ -137,8 +137,17 @@ func run(n, keys int, only, binary, node string) error {
 	}
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
 	defer stop()
+	return measureAll(ctx, chosen)
+}
+
+// measureAll goes on after a measurement has failed, because a whole run takes over an hour.
+func measureAll(ctx context.Context, chosen []measurement) error {
+	var failures []error
 	backend := ""
 	for _, m := range chosen {
+		if ctx.Err() != nil {
+			break
+		}
 		if m.backend != backend {
 			if backend != "" {
 				fmt.Println()
@@ -153,10 +162,11 @@ func run(n, keys int, only, binary, node string) error {
 		if errors.As(err, &lacks) {
 			fmt.Printf("%s left out: %s\n", m.name, err)
 		} else if err != nil {
-			return fmt.Errorf("%s/%s: %w", m.backend, m.name, err)
+			fmt.Printf("%s failed: %s\n", m.name, err)
+			failures = append(failures, fmt.Errorf("%s/%s: %w", m.backend, m.name, err))
 		}
 	}
-	return nil
+	return errors.Join(append(failures, ctx.Err())...)
 }
 
 // choose takes the measurements that a list of words names.

@@ -22,7 +22,9 @@ import (
 
 // rehearse measures the whole command `rehearse --members 1` against etcdutl snapshot restore and the start of etcd.
 func (b *bench) rehearse(ctx context.Context) error {
-	e, down, err := b.upFilled(ctx, "bench-rehearse", lab.Spec{Members: 1, Quota: 8 << 30}, 1, 1024)
+	spec := newSpec(1)
+	spec.Quota = 8 << 30
+	e, down, err := b.upFilled(ctx, "bench-rehearse", spec, 1, 1024)
 	if err != nil {
 		return err
 	}

@@ -23,7 +23,10 @@ import (
 // salvage measures the command on an old database and the WAL since then. The floor is etcdutl snapshot restore, and
 // the start of an etcd that applies the same WAL. With a million -keys, the database has 1 GB and the WAL 300 MB.
 func (b *bench) salvage(ctx context.Context) error {
-	e, down, err := b.upFilled(ctx, "bench-salvage", lab.Spec{Members: 1, Quota: 8 << 30, Flags: map[string]string{"snapshot-count": "100000000"}}, 1, 1024)
+	spec := newSpec(1)
+	spec.Quota = 8 << 30
+	spec.Flags = map[string]string{"snapshot-count": "100000000"}
+	e, down, err := b.upFilled(ctx, "bench-salvage", spec, 1, 1024)
 	if err != nil {
 		return err
 	}

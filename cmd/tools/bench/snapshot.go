@@ -19,9 +19,16 @@ import (
 	"github.com/etcdrill/etcdrill/lab/steps/action"
 )
 
+// newSpec describes a default lab with so many members.
+func newSpec(members int) lab.Spec {
+	var spec lab.Spec
+	drill.Defaults(&spec)
+	spec.Members = members
+	return spec
+}
+
 // upFilled brings up a lab with so many keys of so many bytes. down takes it down.
 func (b *bench) upFilled(ctx context.Context, id string, spec lab.Spec, keys int, size lab.Bytes) (e *lab.Env, down func(), err error) {
-	drill.Defaults(&spec)
 	c, err := b.driver.Up(ctx, id, spec)
 	if err != nil {
 		return nil, nil, err
@@ -47,7 +54,7 @@ func (b *bench) save(ctx context.Context, e *lab.Env) (file string, seconds floa
 // of all hosts against a save of every member in a row, and the time from the loss of
 // everything to the first write.
 func (b *bench) snapshot(ctx context.Context) error {
-	e, down, err := b.upFilled(ctx, "bench-snapshot", lab.Spec{}, 100_000, 1024)
+	e, down, err := b.upFilled(ctx, "bench-snapshot", newSpec(3), 100_000, 1024)
 	if err != nil {
 		return err
 	}
@@ -121,7 +128,7 @@ func (b *bench) lostControlPlane(ctx context.Context) error {
 	if _, err := provision.FindCommands("", lab.ProgramAPIServer); err != nil {
 		return missing{err}
 	}
-	var spec lab.Spec
+	spec := newSpec(3)
 	spec.Kube.ControlPlanes = 3
 	e, down, err := b.upFilled(ctx, "bench-control-plane", spec, 10_000, 256)
 	if err != nil {

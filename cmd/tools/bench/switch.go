@@ -31,16 +31,19 @@ func (b *bench) switchHosts(ctx context.Context) error {
 		if err != nil {
 			return err
 		}
-		if r.Verdict != lab.Pass || r.WriteOutage == nil || r.LostWrites == nil {
+		if r.Verdict != lab.Pass || r.NoWrites == nil || r.LostWrites == nil {
 			return fmt.Errorf("the drill ended %s: %s", r.Verdict, r.Reason)
+		}
+		if r.NoWrites.AtMost == nil {
+			return fmt.Errorf("the longest gap between writes has no upper bound: %s", r.NoWrites)
 		}
 		i := slices.IndexFunc(r.Steps, func(s lab.StepReport) bool { return s.Name == "switch" })
 		took = append(took, r.Steps[i].Duration)
 		floor = append(floor, healthWindows)
-		gap = append(gap, 1000**r.WriteOutage)
+		gap = append(gap, 1000**r.NoWrites.AtMost)
 		lost += *r.LostWrites
 	}
 	row("switch of 3 to 3 members, 110 MB, load (what etcd waits)", took, floor, "s")
-	row(fmt.Sprintf("  longest gap between writes; %d lost", lost), gap, nil, "ms")
+	row(fmt.Sprintf("  longest gap between writes, at most; %d lost", lost), gap, nil, "ms")
 	return nil
 }
