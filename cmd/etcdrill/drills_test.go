@@ -1,15 +1,12 @@
 package main
 
 import (
-	"bytes"
 	"cmp"
-	"fmt"
 	"maps"
 	"math/rand/v2"
 	"os"
 	"path/filepath"
 	"regexp"
-	"runtime"
 	"slices"
 	"strings"
 	"testing"
@@ -254,26 +251,3 @@ steps:
 	b.kills(t, drill, 3, 4*time.Second, func() []string { return labelled(t, b.home()) })
 }
 
-// labelled finds processes that belong to a lab below home.
-func labelled(t *testing.T, home string) []string {
-	t.Helper()
-	if runtime.GOOS != "linux" {
-		t.Skip("looks into /proc")
-	}
-	procs, err := filepath.Glob("/proc/[0-9]*")
-	if err != nil {
-		t.Fatal(err)
-	}
-	var out []string
-	for _, p := range procs {
-		env, err := os.ReadFile(filepath.Join(p, "environ"))
-		if err != nil {
-			continue // gone, or somebody else's
-		}
-		cmdline, _ := os.ReadFile(filepath.Join(p, "cmdline"))
-		if bytes.Contains(env, []byte("ETCDRILL_LAB=")) && bytes.Contains(append(env, cmdline...), []byte(home)) {
-			out = append(out, fmt.Sprintf("%s %s", filepath.Base(p), bytes.ReplaceAll(cmdline, []byte{0}, []byte{' '})))
-		}
-	}
-	return out
-}
