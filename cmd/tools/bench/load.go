@@ -26,9 +26,7 @@ func (b *bench) load(ctx context.Context) error {
 	if err != nil {
 		fmt.Printf("puts per second: etcd's own benchmark tool cannot be built here, so there is no floor: %s\n", err)
 	}
-	spec := lab.Spec{}
-	drill.Defaults(&spec)
-	c, err := b.driver.Up(ctx, "bench-load", spec)
+	c, err := b.driver.Up(ctx, "bench-load", newSpec(3))
 	if err != nil {
 		return err
 	}

@@ -11,21 +11,12 @@ import (
 	"github.com/etcdrill/etcdrill/lab"
 	"github.com/etcdrill/etcdrill/lab/cluster/operation"
 	"github.com/etcdrill/etcdrill/lab/data/backup"
-	"github.com/etcdrill/etcdrill/lab/drill"
 	"github.com/etcdrill/etcdrill/lab/etcd"
 	"github.com/etcdrill/etcdrill/lab/kube"
 	"github.com/etcdrill/etcdrill/lab/kube/provision"
 	"github.com/etcdrill/etcdrill/lab/recovery/restore"
 	"github.com/etcdrill/etcdrill/lab/steps/action"
 )
-
-// newSpec describes a default lab with so many members.
-func newSpec(members int) lab.Spec {
-	var spec lab.Spec
-	drill.Defaults(&spec)
-	spec.Members = members
-	return spec
-}
 
 // upFilled brings up a lab with so many keys of so many bytes. down takes it down.
 func (b *bench) upFilled(ctx context.Context, id string, spec lab.Spec, keys int, size lab.Bytes) (e *lab.Env, down func(), err error) {

@@ -18,7 +18,6 @@ import (
 	"github.com/etcdrill/etcdrill/drivers/ssh/sshtest"
 	"github.com/etcdrill/etcdrill/fixtures/stock"
 	"github.com/etcdrill/etcdrill/lab"
-	"github.com/etcdrill/etcdrill/lab/drill"
 )
 
 // far is how long a message takes to a simulated host: a round trip is 20 ms.
@@ -199,10 +198,7 @@ func (b *bench) labCommand(ctx context.Context) error {
 	}
 	d := ssh.New(ssh.Options{Root: filepath.Join(b.dir, "home"), Binary: b.binary, Inventory: inventory})
 	defer d.Close()
-	spec := lab.Spec{}
-	drill.Defaults(&spec)
-	spec.Members = 1
-	c, err := d.Up(ctx, "bench-command", spec)
+	c, err := d.Up(ctx, "bench-command", newSpec(1))
 	if err != nil {
 		return err
 	}

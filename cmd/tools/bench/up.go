@@ -28,12 +28,18 @@ func (b *bench) up(ctx context.Context) error {
 	return nil
 }
 
+// newSpec describes a default lab with so many members.
+func newSpec(members int) lab.Spec {
+	var spec lab.Spec
+	drill.Defaults(&spec)
+	spec.Members = members
+	return spec
+}
+
 // startLab returns the seconds until a new lab of three accepted a write.
 func (b *bench) startLab(ctx context.Context, id string) (seconds float64, err error) {
-	spec := lab.Spec{}
-	drill.Defaults(&spec)
 	start := time.Now()
-	c, err := b.driver.Up(ctx, id, spec)
+	c, err := b.driver.Up(ctx, id, newSpec(3))
 	if err != nil {
 		return 0, err
 	}
@@ -65,9 +71,9 @@ func (b *bench) controlPlanes(ctx context.Context) error {
 		if why := driver.Capabilities(ctx)[lab.CapPods]; why != "" {
 			return missing{errors.New(why)}
 		}
-		var spec lab.Spec
-		drill.Defaults(&spec)
-		spec.Members, spec.Kube.ControlPlanes, spec.Kube.Kubeadm = 3, 3, true
+		spec := newSpec(3)
+		spec.Kube.ControlPlanes = 3
+		spec.Kube.Kubeadm = true
 		start := time.Now()
 		_, err := driver.Up(ctx, "bench-control-planes", spec)
 		took[i] = []float64{since(start)}
