@@ -7,18 +7,13 @@ import (
 	"fmt"
 	"maps"
 	"os"
-	"os/exec"
-	"path/filepath"
 	"slices"
 	"strings"
 	"time"
 
-	embedded "go.etcd.io/etcd/api/v3/version"
-
 	"github.com/etcdrill/etcdrill/lab"
 	"github.com/etcdrill/etcdrill/lab/data/backup"
 	"github.com/etcdrill/etcdrill/lab/etcd"
-	"github.com/etcdrill/etcdrill/lab/etcd/release"
 	"github.com/etcdrill/etcdrill/lab/etcd/settings"
 )
 
@@ -31,6 +26,7 @@ type Copy struct {
 
 	options  Options
 	voters   []string // nodes with a voting member
+	look     []lab.Status
 	names    names
 	latency  map[etcd.Link]time.Duration
 	version  string // of etcd; empty if no member has told it
@@ -80,6 +76,10 @@ func Take(ctx context.Context, e *lab.Env, o Options) (c *Copy, err error) {
 	if c.login, err = etcd.ReadLogin(e.Cluster); err != nil {
 		return nil, err
 	}
+	if err := c.takeChangedSettings(ctx, e, look); err != nil {
+		return nil, err
+	}
+	c.look = look
 	c.version = version
 	c.latency = etcd.ReadLatencies(ctx, e.Cluster, look)
 	if trips := c.listRoundTrips(c.names); len(trips) > 0 {
@@ -94,16 +94,7 @@ func Take(ctx context.Context, e *lab.Env, o Options) (c *Copy, err error) {
 	if c.dir, err = backup.TempDir(os.TempDir()); err != nil {
 		return nil, err
 	}
-	if version == "" && c.Spec.Etcd == "" {
-		c.note("no member reports its version, so the copy runs etcd %s", embedded.Version)
-	} else if version != embedded.Version && c.Spec.Etcd == "" {
-		if c.Spec.Etcd, err = fetchEtcd(ctx, e, c.voters, filepath.Join(c.dir, "programs")); err != nil {
-			c.note("the members of %s run etcd %s, which can't run here (%s)", e.Title(), version, err)
-			if !e.Spec.IsDirect() {
-				c.note("`etcdrill up --like %s --etcd %s` makes a copy that runs this version", e.ID, release.Core(version))
-			}
-		}
-	}
+	c.takeEtcd(ctx, e, look)
 	save := (&backup.SaveSnapshot{Store: c.dir, NoBoot: true}).Do
 	if _, leads := lab.FindLeader(look); !leads && o.Down {
 		c.note("%s has no quorum, so the copy has the data of its best member", e.Title())
@@ -119,45 +110,6 @@ func Take(ctx context.Context, e *lab.Env, o Options) (c *Copy, err error) {
 	}
 	c.snapshot, c.data = name, saved.Data
 	return c, nil
-}
-
-// fetchEtcd makes a directory with the etcd that a member runs, and with the tools of this
-// executable, which work with all releases.
-func fetchEtcd(ctx context.Context, e *lab.Env, members []string, dir string) (string, error) {
-	own, err := release.FindEmbedded()
-	if err != nil {
-		return "", err
-	}
-	m, err := e.Node(members[0])
-	if err != nil {
-		return "", err
-	}
-	state, err := m.Etcd.State(ctx)
-	if err == nil && !state.Running {
-		err = lab.ErrNotRunning
-	}
-	if err != nil {
-		return "", err
-	}
-	if err := os.Mkdir(dir, 0o700); err != nil {
-		return "", err
-	}
-	file, err := os.OpenFile(filepath.Join(dir, "etcd"), os.O_CREATE|os.O_WRONLY, 0o755)
-	if err != nil {
-		return "", err
-	}
-	if err := errors.Join(m.Host.Get(ctx, fmt.Sprintf("/proc/%d/exe", state.PID), file), lab.CloseProgram(file)); err != nil {
-		return "", err
-	}
-	for _, tool := range []string{"etcdctl", "etcdutl"} {
-		if err := os.Symlink(own, filepath.Join(dir, tool)); err != nil {
-			return "", err
-		}
-	}
-	if err := exec.CommandContext(ctx, file.Name(), "--version").Run(); err != nil {
-		return "", err
-	}
-	return dir, nil
 }
 
 func (c *Copy) note(format string, args ...any) {
@@ -258,8 +210,12 @@ func (c *Copy) Describe() string {
 	if n := c.Spec.Kube.ControlPlanes; n > 0 {
 		out = append(out, lab.Counted(n, "API server"))
 	}
-	if len(c.latency) > 0 {
-		out = append(out, fmt.Sprintf("up to %s between them", slices.Max(slices.Collect(maps.Values(c.latency))).Round(100*time.Microsecond)))
+	var longest time.Duration
+	for _, row := range c.listRoundTrips(c.names) {
+		longest = max(longest, slices.Max(slices.Collect(maps.Values(row))))
+	}
+	if longest > 0 {
+		out = append(out, fmt.Sprintf("up to %s between them", longest.Round(100*time.Microsecond)))
 	}
 	out = append(out, lab.Counted(int(c.data.Keys), "key"), fmt.Sprintf("%.1f MB", float64(c.data.Size)/1e6))
 	return strings.Join(out, ", ")

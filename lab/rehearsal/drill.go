@@ -39,6 +39,25 @@ func (c *Copy) renumberFirst(d *lab.Drill, moved []address.Change) {
 	d.Steps = slices.Insert(d.Steps, 0, lab.Step{Kind: "break", Name: "renumber", As: "moved", Line: 1, Args: f})
 }
 
+// matchRolesFirst gives the copy the leader of the original, and stops the members that are down there.
+func (c *Copy) matchRolesFirst(d *lab.Drill) {
+	var first []lab.Step
+	if leader, leads := lab.FindLeader(c.look); leads && len(c.voters) > 1 {
+		move := &action.MoveLeader{To: lab.Selector{Text: c.names.translate(leader.Name)}}
+		first = append(first, lab.Step{Kind: "do", Name: "move-leader", Why: "it leads the original", Args: move})
+	}
+	for _, s := range c.look {
+		if !s.Up && slices.Contains(c.voters, s.Name) {
+			stop := &action.Stop{Member: lab.Selector{Text: c.names.translate(s.Name)}}
+			first = append(first, lab.Step{Kind: "do", Name: "stop", Why: "it is down in the original", Args: stop})
+		}
+	}
+	d.Steps = append(first, d.Steps...)
+	for i := range d.Steps {
+		d.Steps[i].Line = i + 1
+	}
+}
+
 // DrillOfCopy is the drill that performs an operation on a copy.
 func DrillOfCopy(ctx context.Context, c *Copy, k operation.Kind, op operation.Operation, breakQuorum bool) (*lab.Drill, error) {
 	act := action.NewOperation(k)
@@ -63,6 +82,8 @@ func DrillOfCopy(ctx context.Context, c *Copy, k operation.Kind, op operation.Op
 	if r, moves := op.(*readdress.Readdress); moves {
 		r.Addresses = nil // the copy must not know the original
 		c.renumberFirst(d, address.FindMoved(ctx, c.From))
+	} else {
+		c.matchRolesFirst(d)
 	}
 	return d, nil
 }

@@ -1,9 +1,15 @@
 package rehearsal
 
 import (
+	"slices"
 	"testing"
 
+	embedded "go.etcd.io/etcd/api/v3/version"
+
 	"github.com/etcdrill/etcdrill/lab"
+	"github.com/etcdrill/etcdrill/lab/cluster/operation"
+	"github.com/etcdrill/etcdrill/lab/recovery/members"
+	"github.com/etcdrill/etcdrill/lab/steps/action"
 )
 
 // A copy of an adopted cluster gets the limits of the original, and nothing that is about its
@@ -17,5 +23,45 @@ func TestNewSpec(t *testing.T) {
 	}
 	if !s.Kube.Isolated || s.Kube.ControlPlanes != 3 || s.Kube.HasPods() {
 		t.Errorf("Kubernetes: %+v", s.Kube)
+	}
+}
+
+func TestARehearsalBeginsWithTheRolesOfTheOriginal(t *testing.T) {
+	c := &Copy{From: &lab.Cluster{}, voters: []string{"a", "b", "c"}, names: names{"a": "m1", "b": "m2", "c": "m3", "spare": "m4"}}
+	c.look = []lab.Status{
+		{Name: "a", Up: true, ID: "1", Leader: "2", Role: "follower"},
+		{Name: "b", Up: true, ID: "2", Leader: "2", Role: "leader"},
+		{Name: "c"},
+		{Name: "spare", Absent: true},
+	}
+	kind := operation.Kind{Name: "defrag-all", New: func() operation.Operation { return &members.DefragAll{} }}
+	d, err := DrillOfCopy(t.Context(), c, kind, kind.New(), false)
+	if err != nil {
+		t.Fatal(err)
+	}
+
+	var got []string
+	for _, step := range d.Steps {
+		switch args := step.Args.(type) {
+		case *action.MoveLeader:
+			got = append(got, args.To.Text+" leads")
+		case *action.Stop:
+			got = append(got, args.Member.Text+" stops")
+		default:
+			got = append(got, step.Name)
+		}
+	}
+	if want := []string{"m2 leads", "m3 stops", "defrag-all"}; !slices.Equal(got, want) {
+		t.Errorf("got %q, want %q", got, want)
+	}
+}
+
+func TestACopyHasTheEtcdThatRunsNow(t *testing.T) {
+	for runs, want := range map[string]string{"3.6.16": "3.6.16", embedded.Version: ""} {
+		c := &Copy{voters: []string{"m1"}, Spec: lab.Spec{Etcd: "3.6.16"}}
+		c.takeEtcd(t.Context(), &lab.Env{Cluster: &lab.Cluster{}}, []lab.Status{{Name: "m1", Up: true, Version: runs}})
+		if c.Spec.Etcd != want || len(c.Notes) > 0 {
+			t.Errorf("the member runs %s: got %q, want %q. Notes: %q", runs, c.Spec.Etcd, want, c.Notes)
+		}
 	}
 }

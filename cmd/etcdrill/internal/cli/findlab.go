@@ -34,6 +34,11 @@ func (a *App) WithDriverOf(lab string) (*App, error) {
 // CopyLab copies a lab for labs of a driver, and says on standard error what it has copied. No
 // name means the only lab that there is.
 func (a *App) CopyLab(ctx context.Context, name string, to lab.Driver, o rehearsal.Options) (*rehearsal.Copy, error) {
+	return a.CopyLabIf(ctx, name, to, o, func(*lab.Env) error { return nil })
+}
+
+// CopyLabIf is CopyLab after a check of the original.
+func (a *App) CopyLabIf(ctx context.Context, name string, to lab.Driver, o rehearsal.Options, check func(*lab.Env) error) (*rehearsal.Copy, error) {
 	if _, err := a.Site(ctx, name); err != nil { // while --driver is still that of the copy
 		return nil, err
 	}
@@ -44,6 +49,9 @@ func (a *App) CopyLab(ctx context.Context, name string, to lab.Driver, o rehears
 	e, done, err := from.LabEnv(ctx, name)
 	if err != nil {
 		return nil, err
+	}
+	if err := check(e); err != nil {
+		return nil, errors.Join(err, done())
 	}
 	c, err := rehearsal.Take(ctx, e, o)
 	if err = errors.Join(err, done()); err != nil {

@@ -80,12 +80,14 @@ func WriteStepTimes(out io.Writer, steps, forecast []operation.StepTime) {
 	}
 	fmt.Fprintln(w, head)
 	sum, sumExpected := 0.0, 0.0
+	areAllKnown := true
 	for _, s := range steps {
 		e, known := expected[s.Step]
 		row(s.Step, s.Seconds, e, known)
 		sum, sumExpected = sum+s.Seconds, sumExpected+e
+		areAllKnown = areAllKnown && known
 	}
-	row("all", sum, sumExpected, true)
+	row("all", sum, sumExpected, areAllKnown)
 	_ = w.Flush()
 }
 

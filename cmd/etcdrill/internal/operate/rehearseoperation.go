@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 
+	"github.com/etcdrill/etcdrill/cmd/etcdrill/internal/cli"
 	"github.com/etcdrill/etcdrill/cmd/etcdrill/internal/drills"
 	"github.com/etcdrill/etcdrill/lab"
 	"github.com/etcdrill/etcdrill/lab/base/exit"
@@ -25,7 +26,15 @@ func (a commands) rehearseOperation(ctx context.Context, name string, k operatio
 			return exit.Usagef("--driver %s: the copy needs hosts whose addresses can change (%s)", drv.Name(), lacks[0]).Advise("--driver docker has them")
 		}
 	}
-	c, err := a.CopyLab(ctx, name, drv, rehearsal.Options{Down: moves})
+	check := func(original *lab.Env) error {
+		if moves { // It is also rehearsed before the hosts move, when the original has nothing to plan.
+			return nil
+		}
+		change := newChange(k, op)
+		change.BreakQuorum = breakQuorum
+		return cli.Judged(k.Name+" was not rehearsed", rehearsal.VerifyRehearsable(ctx, original, k, change))
+	}
+	c, err := a.CopyLabIf(ctx, name, drv, rehearsal.Options{Down: moves}, check)
 	if err != nil {
 		return err
 	}

@@ -1,0 +1,31 @@
+package rehearsal
+
+import (
+	"context"
+	"errors"
+
+	"github.com/etcdrill/etcdrill/lab"
+	"github.com/etcdrill/etcdrill/lab/cluster/operation"
+)
+
+// VerifyRehearsable returns an error if an operation could pass on a copy, although it would not go that way on the original.
+// A copy is restored from a snapshot, so it lacks the original's log, alarms and hosts. It changes nothing.
+func VerifyRehearsable(ctx context.Context, original *lab.Env, k operation.Kind, change *operation.Change) error {
+	err := original.RefuseUnmet(k.Needs)
+	if err == nil {
+		_, err = change.Plan(ctx, original)
+	}
+	if refused, ok := errors.AsType[*operation.RefusedError](err); ok {
+		return refused.Cause
+	}
+	if err != nil || k.Needs == lab.NeedRestore { // A restore replaces the alarms too.
+		return err
+	}
+
+	for _, s := range original.Look(ctx) {
+		if len(s.Alarms) > 0 {
+			return lab.Failf("%s has the alarm %s. A copy has none, so its steps and times would be different", s.Name, lab.JoinAll(s.Alarms))
+		}
+	}
+	return nil
+}
