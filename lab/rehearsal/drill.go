@@ -3,6 +3,7 @@ package rehearsal
 import (
 	"cmp"
 	"context"
+	"fmt"
 	"slices"
 	"strings"
 
@@ -10,6 +11,7 @@ import (
 	"github.com/etcdrill/etcdrill/lab/base/address"
 	"github.com/etcdrill/etcdrill/lab/cluster/operation"
 	"github.com/etcdrill/etcdrill/lab/drill"
+	"github.com/etcdrill/etcdrill/lab/recovery/members"
 	"github.com/etcdrill/etcdrill/lab/recovery/readdress"
 	"github.com/etcdrill/etcdrill/lab/recovery/restore"
 	"github.com/etcdrill/etcdrill/lab/steps/action"
@@ -58,10 +60,25 @@ func (c *Copy) matchRolesFirst(d *lab.Drill) {
 	}
 }
 
-// DrillOfCopy is the drill that performs an operation on a copy.
-func DrillOfCopy(ctx context.Context, c *Copy, k operation.Kind, op operation.Operation, breakQuorum bool) (*lab.Drill, error) {
+// defragSameMembers is needed because a restored database has less free space, so the copy would skip members.
+func defragSameMembers(op, onOriginal operation.Operation) {
+	defrag, isDefrag := op.(*members.DefragAll)
+	planned, isPlanned := onOriginal.(*members.DefragAll)
+	if isDefrag && isPlanned {
+		defrag.Member = lab.Selector{Text: strings.Join(planned.Decided.Order, ", ")}
+		defrag.Gain = 0
+	}
+}
+
+// DrillOfCopy is the drill that performs a change on a copy. It follows the plan on the original, if the change has one.
+func DrillOfCopy(ctx context.Context, c *Copy, k operation.Kind, change *operation.Change) (*lab.Drill, error) {
+	op := change.New()
 	act := action.NewOperation(k)
-	act.Operation, act.BreakQuorum = op, breakQuorum
+	act.Operation, act.BreakQuorum = op, change.BreakQuorum
+	if planned := len(change.Steps()); planned > 0 {
+		act.IfIdle = fmt.Errorf("there is nothing to do on the copy, but the plan for the original has %s", lab.Counted(planned, "step"))
+		defragSameMembers(op, change.Decided())
+	}
 	for _, f := range drill.Fields(op) {
 		value := ""
 		switch {
@@ -79,6 +96,10 @@ func DrillOfCopy(ctx context.Context, c *Copy, k operation.Kind, op operation.Op
 		}
 	}
 	d := newRehearsal(k, act, c.Spec)
+	switch op.(type) {
+	case *restore.Restore, *restore.BackupRestore: // All writes of the load are newer than the snapshot.
+		d.Expect = []lab.Expect{{Text: "undone >= 0", Term: "undone", Op: ">="}}
+	}
 	if r, moves := op.(*readdress.Readdress); moves {
 		r.Addresses = nil // the copy must not know the original
 		c.renumberFirst(d, address.FindMoved(ctx, c.From))

@@ -49,3 +49,15 @@ func LoadForecast(c *lab.Cluster, op string) (steps []operation.StepTime, err er
 	}
 	return steps, err
 }
+
+// ListUnrehearsed returns the titles of the steps that were planned for a cluster, but did not run on its copy.
+func ListUnrehearsed(c *lab.Cluster, planned []operation.Step, ran []operation.StepTime) (titles []string) {
+	_, back := matchNames(c)
+	for _, step := range planned {
+		hasFigures := step.Identity != "" // They are different in the copy.
+		if !hasFigures && !slices.ContainsFunc(ran, func(r operation.StepTime) bool { return back.translate(r.Step) == step.Name }) {
+			titles = append(titles, step.Title())
+		}
+	}
+	return titles
+}

@@ -9,6 +9,7 @@ import (
 	"github.com/etcdrill/etcdrill/lab"
 	"github.com/etcdrill/etcdrill/lab/cluster/operation"
 	"github.com/etcdrill/etcdrill/lab/recovery/members"
+	"github.com/etcdrill/etcdrill/lab/recovery/restore"
 	"github.com/etcdrill/etcdrill/lab/steps/action"
 )
 
@@ -35,7 +36,7 @@ func TestARehearsalBeginsWithTheRolesOfTheOriginal(t *testing.T) {
 		{Name: "spare", Absent: true},
 	}
 	kind := operation.Kind{Name: "defrag-all", New: func() operation.Operation { return &members.DefragAll{} }}
-	d, err := DrillOfCopy(t.Context(), c, kind, kind.New(), false)
+	d, err := DrillOfCopy(t.Context(), c, kind, &operation.Change{New: kind.New})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -62,6 +63,28 @@ func TestACopyHasTheEtcdThatRunsNow(t *testing.T) {
 		c.takeEtcd(t.Context(), &lab.Env{Cluster: &lab.Cluster{}}, []lab.Status{{Name: "m1", Up: true, Version: runs}})
 		if c.Spec.Etcd != want || len(c.Notes) > 0 {
 			t.Errorf("the member runs %s: got %q, want %q. Notes: %q", runs, c.Spec.Etcd, want, c.Notes)
+		}
+	}
+}
+
+func TestStepsThatTheCopyDidNotRunAreListed(t *testing.T) {
+	original := &lab.Cluster{Nodes: []*lab.Node{{Name: "a"}, {Name: "b"}}}
+	planned := []operation.Step{{Name: "stop a"}, {Name: "stop b"}, {Name: "compact below 7", Identity: "compact"}}
+	ran := []operation.StepTime{{Step: "stop m1"}, {Step: "compact below 9"}}
+	if got := ListUnrehearsed(original, planned, ran); !slices.Equal(got, []string{"stop b"}) {
+		t.Errorf("got %q", got)
+	}
+}
+
+func TestOnlyARehearsedRestoreMayUndoWrites(t *testing.T) {
+	for op, mayUndo := range map[operation.Operation]bool{&restore.Restore{}: true, &restore.BackupRestore{}: true, &members.Replace{}: false} {
+		change := &operation.Change{New: func() operation.Operation { return op }}
+		d, err := DrillOfCopy(t.Context(), &Copy{From: &lab.Cluster{}}, operation.Kind{}, change)
+		if err != nil {
+			t.Fatal(err)
+		}
+		if got := slices.ContainsFunc(d.Expect, func(e lab.Expect) bool { return e.Term == "undone" }); got != mayUndo {
+			t.Errorf("%T expects %+v", op, d.Expect)
 		}
 	}
 }

@@ -23,6 +23,9 @@ func VerifyRehearsable(ctx context.Context, original *lab.Env, k operation.Kind,
 	}
 
 	for _, s := range original.Look(ctx) {
+		if s.Up && !s.Absent && s.Leader == "" {
+			return lab.Failf("%s runs, but knows no leader. It would be healthy in a copy, so the steps and times would be different", s.Name)
+		}
 		if len(s.Alarms) > 0 {
 			return lab.Failf("%s has the alarm %s. A copy has none, so its steps and times would be different", s.Name, lab.JoinAll(s.Alarms))
 		}

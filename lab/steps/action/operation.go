@@ -30,6 +30,9 @@ type Operation struct {
 	BreakQuorum         bool `yaml:"break-quorum" doc:"continue even if a step will lose quorum"`
 	Killed
 
+	// IfIdle is returned if the operation finds nothing to do.
+	IfIdle error `yaml:"-"`
+
 	kind operation.Kind
 }
 
@@ -87,7 +90,18 @@ func (o *Operation) Do(ctx context.Context, e *lab.Env) error {
 	if o.BackupFirst {
 		options.Backup = backup.SaveBefore(o.kind)
 	}
-	return o.ended(e, o.kind.Perform(ctx, e, o.Operation, options))
+	isIdle := o.IfIdle != nil
+	if isIdle {
+		options.Planned = func(_ string, steps []operation.Step) error {
+			isIdle = len(steps) == 0
+			return nil
+		}
+	}
+	err := o.ended(e, o.kind.Perform(ctx, e, o.Operation, options))
+	if err == nil && isIdle {
+		return o.IfIdle
+	}
+	return err
 }
 
 // Killed is an argument of all actions that run an operation. Drills show with it that an

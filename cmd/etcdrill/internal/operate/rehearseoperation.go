@@ -26,12 +26,12 @@ func (a commands) rehearseOperation(ctx context.Context, name string, k operatio
 			return exit.Usagef("--driver %s: the copy needs hosts whose addresses can change (%s)", drv.Name(), lacks[0]).Advise("--driver docker has them")
 		}
 	}
+	change := newChange(k, op)
+	change.BreakQuorum = breakQuorum
 	check := func(original *lab.Env) error {
 		if moves { // It is also rehearsed before the hosts move, when the original has nothing to plan.
 			return nil
 		}
-		change := newChange(k, op)
-		change.BreakQuorum = breakQuorum
 		return cli.Judged(k.Name+" was not rehearsed", rehearsal.VerifyRehearsable(ctx, original, k, change))
 	}
 	c, err := a.CopyLabIf(ctx, name, drv, rehearsal.Options{Down: moves}, check)
@@ -39,13 +39,16 @@ func (a commands) rehearseOperation(ctx context.Context, name string, k operatio
 		return err
 	}
 	defer func() { err = errors.Join(err, c.Close()) }()
-	d, err := rehearsal.DrillOfCopy(ctx, c, k, op, breakQuorum)
+	d, err := rehearsal.DrillOfCopy(ctx, c, k, change)
 	if err != nil {
 		return err
 	}
 	steps, err := drills.RunRehearsal(ctx, a.App, c.Driver(drv, a.Parts.Look), d, 1) // the first operation has made the copy
 	if err != nil {
 		return err
+	}
+	for _, title := range rehearsal.ListUnrehearsed(c.From, change.Steps(), steps) {
+		a.Say("not rehearsed, because the copy doesn't need it: %s", title)
 	}
 	return rehearsal.SaveForecast(c.From, k.Name, steps)
 }
