@@ -250,4 +250,3 @@ steps:
 `
 	b.kills(t, drill, 3, 4*time.Second, func() []string { return labelled(t, b.home()) })
 }
-
