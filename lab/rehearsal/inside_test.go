@@ -77,7 +77,8 @@ func TestStepsThatTheCopyDidNotRunAreListed(t *testing.T) {
 }
 
 func TestOnlyARehearsedRestoreMayUndoWrites(t *testing.T) {
-	for op, mayUndo := range map[operation.Operation]bool{&restore.Restore{}: true, &restore.BackupRestore{}: true, &members.Replace{}: false} {
+	cases := map[operation.Operation]bool{&restore.Restore{}: true, &restore.BackupRestore{}: true, &members.Replace{}: false}
+	for op, mayUndo := range cases {
 		change := &operation.Change{New: func() operation.Operation { return op }}
 		d, err := DrillOfCopy(t.Context(), &Copy{From: &lab.Cluster{}}, operation.Kind{}, change)
 		if err != nil {

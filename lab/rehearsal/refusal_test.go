@@ -41,7 +41,8 @@ func TestAMemberWithoutALeaderIsNotRehearsed(t *testing.T) {
 	original := &lab.Env{Cluster: &lab.Cluster{Dir: t.TempDir()}, Observe: func(context.Context, *lab.Cluster) []lab.Status {
 		return []lab.Status{{Name: "m1", Up: true, Leader: "1"}, {Name: "m2"}, {Name: "m3", Up: true}}
 	}}
-	err := rehearsal.VerifyRehearsable(t.Context(), original, operation.Kind{}, &operation.Change{New: func() operation.Operation { return busy{} }})
+	change := &operation.Change{New: func() operation.Operation { return busy{} }}
+	err := rehearsal.VerifyRehearsable(t.Context(), original, operation.Kind{}, change)
 	if lab.VerdictOf(err) != lab.Fail || !strings.Contains(err.Error(), "m3 runs, but knows no leader") {
 		t.Errorf("got %v, want a refusal that names m3", err)
 	}

@@ -38,7 +38,9 @@ func (a *App) CopyLab(ctx context.Context, name string, to lab.Driver, o rehears
 }
 
 // CopyLabIf is CopyLab after a check of the original.
-func (a *App) CopyLabIf(ctx context.Context, name string, to lab.Driver, o rehearsal.Options, check func(*lab.Env) error) (*rehearsal.Copy, error) {
+func (a *App) CopyLabIf(
+	ctx context.Context, name string, to lab.Driver, o rehearsal.Options, check func(*lab.Env) error,
+) (*rehearsal.Copy, error) {
 	if _, err := a.Site(ctx, name); err != nil { // while --driver is still that of the copy
 		return nil, err
 	}
