@@ -73,6 +73,9 @@ func defragSameMembers(op, onOriginal operation.Operation) {
 // DrillOfCopy is the drill that performs a change on a copy. It follows the plan on the original, if the change has one.
 func DrillOfCopy(ctx context.Context, c *Copy, k operation.Kind, change *operation.Change) (*lab.Drill, error) {
 	op := change.New()
+	if r, isBackup := op.(*restore.BackupRestore); isBackup { // The copy must keep its own certificates and addresses.
+		k, op = restoreOnlyData(r, r.On)
+	}
 	act := action.NewOperation(k)
 	act.Operation, act.BreakQuorum = op, change.BreakQuorum
 	if planned := len(change.Steps()); planned > 0 {
@@ -96,8 +99,7 @@ func DrillOfCopy(ctx context.Context, c *Copy, k operation.Kind, change *operati
 		}
 	}
 	d := newRehearsal(k, act, c.Spec)
-	switch op.(type) {
-	case *restore.Restore, *restore.BackupRestore: // All writes of the load are newer than the snapshot.
+	if _, restores := op.(*restore.Restore); restores { // All writes of the load are newer than the snapshot.
 		d.Expect = []lab.Expect{{Text: "undone >= 0", Term: "undone", Op: ">="}}
 	}
 	if r, moves := op.(*readdress.Readdress); moves {
@@ -114,10 +116,17 @@ func DrillOfBackup(r *restore.BackupRestore, members int, etcd string) *lab.Dril
 	var spec lab.Spec
 	drill.Defaults(&spec)
 	spec.Members, spec.Etcd, spec.Quota = members, etcd, 8<<30
-	k := operation.Kind{Name: "restore", Doc: "Restore the data of a backup"}
+	k, op := restoreOnlyData(r, nil)
 	act := action.NewOperation(k)
-	act.Operation = &restore.Restore{File: r.Backup, Store: r.Store, Identity: r.Identity, User: r.Login, PasswordFile: r.LoginFile, Force: true, Foreign: true, Discard: true}
+	act.Operation = op
 	d := newRehearsal(k, act, spec)
 	d.Load = nil
 	return d
+}
+
+func restoreOnlyData(r *restore.BackupRestore, hosts []string) (operation.Kind, operation.Operation) {
+	return operation.Kind{Name: "restore", Doc: "Restore the data of a backup"}, &restore.Restore{
+		File: r.Backup, Store: r.Store, Identity: r.Identity, Hosts: hosts, User: r.Login, PasswordFile: r.LoginFile,
+		Force: true, Foreign: true, Discard: true,
+	}
 }

@@ -87,5 +87,8 @@ func TestOnlyARehearsedRestoreMayUndoWrites(t *testing.T) {
 		if got := slices.ContainsFunc(d.Expect, func(e lab.Expect) bool { return e.Term == "undone" }); got != mayUndo {
 			t.Errorf("%T expects %+v", op, d.Expect)
 		}
+		if _, isBackup := op.(*restore.BackupRestore); isBackup && d.Steps[0].Name != "restore" {
+			t.Errorf("%T runs %q on the copy, want only a restore of the data", op, d.Steps[0].Name)
+		}
 	}
 }

@@ -48,7 +48,7 @@ func (a commands) rehearseOperation(ctx context.Context, name string, k operatio
 		return err
 	}
 	for _, title := range rehearsal.ListUnrehearsed(c.From, change.Steps(), steps) {
-		a.Say("not rehearsed, because the copy doesn't need it: %s", title)
+		a.Say("planned, but not rehearsed: %s", title)
 	}
 	return rehearsal.SaveForecast(c.From, k.Name, steps)
 }
