@@ -10,12 +10,17 @@ import (
 	"github.com/etcdrill/etcdrill/lab/base/exit"
 	"github.com/etcdrill/etcdrill/lab/cluster/operation"
 	"github.com/etcdrill/etcdrill/lab/recovery/readdress"
+	"github.com/etcdrill/etcdrill/lab/recovery/restore"
 	"github.com/etcdrill/etcdrill/lab/rehearsal"
 )
 
 // rehearseOperation performs an operation on a copy of a lab, under load, and keeps the times of
 // its steps in the directory of the lab, for compareForecast.
 func (a commands) rehearseOperation(ctx context.Context, name string, k operation.Kind, op operation.Operation, breakQuorum bool) (err error) {
+	if r, restores := op.(*restore.Restore); restores && (r.Until != "" || r.From != "") {
+		return exit.Usagef("--until and --from can't be rehearsed, because a copy doesn't have the members' files").
+			Advise("--dry-run shows what they would restore")
+	}
 	drv, err := a.OpenNew()
 	if err != nil {
 		return err
@@ -49,6 +54,11 @@ func (a commands) rehearseOperation(ctx context.Context, name string, k operatio
 	}
 	for _, title := range rehearsal.ListUnrehearsed(c.From, change.Steps(), steps) {
 		a.Say("planned, but not rehearsed: %s", title)
+	}
+	for _, step := range change.Steps() {
+		if step.GivesUp != "" {
+			a.Say("the counts above are those of the test load. On %s, the operation would give up %s", c.From.Title(), step.GivesUp)
+		}
 	}
 	return rehearsal.SaveForecast(c.From, k.Name, steps)
 }
