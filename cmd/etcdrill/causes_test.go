@@ -134,6 +134,9 @@ func TestNextSurvivorIsTried(t *testing.T) {
 	}
 	t.Parallel()
 	b := admit(t, "", 5)
+	// Keys are seeded in any order, and damage to the page of the newest revision would show at once.
+	b.must("do", "seed", "--count", "8", "--size", "2KiB", "--prefix", "later/")
+	b.settle()
 	for _, members := range []string{"m3,m4,m5", "m2", "m1"} {
 		b.must("do", "stop", members)
 	}

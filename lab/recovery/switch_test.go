@@ -69,9 +69,13 @@ func TestDiscard(t *testing.T) {
 	b.Has(t, "key", "value")
 }
 
-// The name of the test makes the path long, as that of a user's home and of a drill may do.
+// Nested temporary directories make the path long, as a user's home and the name of a drill may do.
 func TestSwitchBySnapshotOnHostsWhoseDirectoriesAreTooDeepForASocket(t *testing.T) {
-	t.Parallel()
+	t.Setenv("GOTMPDIR", t.TempDir())
+	t.Run("nested", switchInDeepDirectories)
+}
+
+func switchInDeepDirectories(t *testing.T) {
 	b := up(t, 1, 1)
 	if dir := b.Nodes[0].Host.Dir(); len(dir+"/door") <= 103 {
 		t.Fatalf("%s is too short for this test", dir)
