@@ -208,6 +208,10 @@ func (c *checkRun) sustain(ctx context.Context) error {
 	if outage, found := waits.findOutage(); found {
 		return failAt(outage.start, lab.Failf("there was no answer for %s", outage.length.Round(time.Millisecond)))
 	}
+	if doubt, found := waits.findDoubt(); found {
+		const text = "a request waited %s during an election. Other requests were slow too, so that may or may not have been an outage"
+		return failAt(doubt.start, &lab.InconclusiveError{What: fmt.Sprintf(text, doubt.length.Round(time.Millisecond))})
+	}
 	return nil
 }
 

@@ -29,6 +29,8 @@ type wait struct {
 	start  time.Time
 	length time.Duration
 	limit  time.Duration
+
+	metElection bool
 }
 
 // add records a call of a check that has just ended.
@@ -38,6 +40,7 @@ func (l *waitLog) add(start time.Time, seen lab.Observation) {
 	}
 	w := wait{start: start, length: time.Since(start), limit: l.spec.Long(longestStall)}
 	if l.term != 0 && seen.Term > l.term {
+		w.metElection = true
 		// Followers notice a lost leader after most of an election timeout. A leader that hands over is quicker.
 		w.limit = min(w.limit, max(l.spec.Election*2/3, l.spec.Long(longestHandover)))
 	}
@@ -58,6 +61,16 @@ func (l *waitLog) findOutage() (outage wait, found bool) {
 	}
 	for _, w := range l.suspects {
 		if w.length > w.limit+2*median {
+			return w, true
+		}
+	}
+	return wait{}, false
+}
+
+// findDoubt returns the first wait that met an election, and that only the usual latency keeps from being an outage.
+func (l *waitLog) findDoubt() (doubt wait, found bool) {
+	for _, w := range l.suspects {
+		if w.metElection {
 			return w, true
 		}
 	}
