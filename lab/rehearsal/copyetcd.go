@@ -14,7 +14,6 @@ import (
 
 	"github.com/etcdrill/etcdrill/lab"
 	"github.com/etcdrill/etcdrill/lab/etcd/release"
-	"github.com/etcdrill/etcdrill/lab/etcd/settings"
 )
 
 // takeEtcd gives the copy the etcd that the members run. After an upgrade, that is not the one in the Spec of their lab.
@@ -59,8 +58,7 @@ func readVersion(ctx context.Context, etcd string) string {
 	if number := release.Parse(etcd); number != "" {
 		return number
 	}
-	said, _ := exec.CommandContext(ctx, filepath.Join(etcd, "etcd"), "--version").Output() // After an error it has no version.
-	version, _ := settings.ReleaseIn(said)
+	version, _ := release.Read(ctx, etcd) // After an error it is empty.
 	return version
 }
 
