@@ -53,20 +53,20 @@ func Take(ctx context.Context, e *lab.Env, o Options) (c *Copy, err error) {
 		all := strings.Join(e.Names(), ", ")
 		c.note("in the copy, %s are called %s", all, c.names.translate(all))
 	}
-	look := e.Look(ctx)
-	version := ""
-	for _, s := range look {
+	c.look = lookAtOriginal(ctx, e)
+	for _, s := range c.look {
 		switch {
 		case s.Absent:
 		case s.Role == "learner":
 			c.note("%s is a learner. The copy has a spare node instead", s.Name)
 		default:
 			c.voters = append(c.voters, s.Name)
-			version = cmp.Or(version, s.Version)
+			c.version = cmp.Or(c.version, s.Version)
 		}
 	}
-	if len(c.voters) == 0 {
-		return nil, lab.Failf("no member of %s answers, so it can't be copied", e.Title())
+	answers := slices.ContainsFunc(c.look, func(s lab.Status) bool { return s.Up })
+	if len(c.voters) == 0 || !answers && !o.Down {
+		return nil, lab.Failf("no member answers, so %s can't be copied", e.Title())
 	}
 	c.Spec = newSpec(e.Cluster)
 	c.Spec.Members, c.Spec.Spares = len(c.voters), len(e.Nodes)-len(c.voters)
@@ -76,12 +76,10 @@ func Take(ctx context.Context, e *lab.Env, o Options) (c *Copy, err error) {
 	if c.login, err = etcd.ReadLogin(e.Cluster); err != nil {
 		return nil, err
 	}
-	if err := c.takeChangedSettings(ctx, e, look); err != nil {
+	if err := c.takeChangedSettings(ctx, e); err != nil {
 		return nil, err
 	}
-	c.look = look
-	c.version = version
-	c.latency = etcd.ReadLatencies(ctx, e.Cluster, look)
+	c.latency = etcd.ReadLatencies(ctx, e.Cluster, c.look)
 	if trips := c.listRoundTrips(c.names); len(trips) > 0 {
 		c.Spec.Origin = &lab.Origin{RoundTrips: trips}
 	}
@@ -94,9 +92,9 @@ func Take(ctx context.Context, e *lab.Env, o Options) (c *Copy, err error) {
 	if c.dir, err = backup.TempDir(os.TempDir()); err != nil {
 		return nil, err
 	}
-	c.takeEtcd(ctx, e, look)
+	c.takeEtcd(ctx, e)
 	save := (&backup.SaveSnapshot{Store: c.dir, NoBoot: true}).Do
-	if _, leads := lab.FindLeader(look); !leads && o.Down {
+	if _, leads := lab.FindLeader(c.look); !leads && o.Down {
 		c.note("%s has no quorum, so the copy has the data of its best member", e.Title())
 		e = &lab.Env{Cluster: e.Cluster, Observe: e.Observe} // what this backup lacks is of no interest
 		save = (&backup.Save{Store: c.dir, NoBoot: true}).Do

@@ -17,8 +17,8 @@ import (
 )
 
 // takeEtcd gives the copy the etcd that the members run. After an upgrade, that is not the one in the Spec of their lab.
-func (c *Copy) takeEtcd(ctx context.Context, e *lab.Env, look []lab.Status) {
-	running := slices.DeleteFunc(slices.Clone(look), func(s lab.Status) bool {
+func (c *Copy) takeEtcd(ctx context.Context, e *lab.Env) {
+	running := slices.DeleteFunc(slices.Clone(c.look), func(s lab.Status) bool {
 		return s.Version == "" || !slices.Contains(c.voters, s.Name)
 	})
 	if len(running) == 0 && c.Spec.Etcd == "" {

@@ -11,8 +11,8 @@ import (
 )
 
 // takeChangedSettings gives the copy the settings that were changed after a lab had been made. All members of the copy get them.
-func (c *Copy) takeChangedSettings(ctx context.Context, e *lab.Env, look []lab.Status) error {
-	for _, s := range look {
+func (c *Copy) takeChangedSettings(ctx context.Context, e *lab.Env) error {
+	for _, s := range c.look {
 		m, err := e.Node(s.Name)
 		if err != nil {
 			return err

@@ -7,6 +7,8 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
+	"strings"
+	"unicode"
 
 	"github.com/etcdrill/etcdrill/lab"
 	"github.com/etcdrill/etcdrill/lab/cluster/operation"
@@ -54,10 +56,17 @@ func LoadForecast(c *lab.Cluster, op string) (steps []operation.StepTime, err er
 func ListUnrehearsed(c *lab.Cluster, planned []operation.Step, ran []operation.StepTime) (titles []string) {
 	_, back := matchNames(c)
 	for _, step := range planned {
-		hasFigures := step.Identity != "" // They are different in the copy.
-		if !hasFigures && !slices.ContainsFunc(ran, func(r operation.StepTime) bool { return back.translate(r.Step) == step.Name }) {
+		if !slices.ContainsFunc(ran, func(r operation.StepTime) bool { return isNameOf(step, back.translate(r.Step)) }) {
 			titles = append(titles, step.Title())
 		}
 	}
 	return titles
+}
+
+// isNameOf ignores the figures of a step with an Identity, because they are different in the copy.
+func isNameOf(step operation.Step, name string) bool {
+	if step.Identity == "" {
+		return name == step.Name
+	}
+	return slices.Equal(strings.FieldsFunc(name, unicode.IsDigit), strings.FieldsFunc(step.Name, unicode.IsDigit))
 }

@@ -60,7 +60,8 @@ func TestARehearsalBeginsWithTheRolesOfTheOriginal(t *testing.T) {
 func TestACopyHasTheEtcdThatRunsNow(t *testing.T) {
 	for runs, want := range map[string]string{"3.6.16": "3.6.16", embedded.Version: ""} {
 		c := &Copy{voters: []string{"m1"}, Spec: lab.Spec{Etcd: "3.6.16"}}
-		c.takeEtcd(t.Context(), &lab.Env{Cluster: &lab.Cluster{}}, []lab.Status{{Name: "m1", Up: true, Version: runs}})
+		c.look = []lab.Status{{Name: "m1", Up: true, Version: runs}}
+		c.takeEtcd(t.Context(), &lab.Env{Cluster: &lab.Cluster{}})
 		if c.Spec.Etcd != want || len(c.Notes) > 0 {
 			t.Errorf("the member runs %s: got %q, want %q. Notes: %q", runs, c.Spec.Etcd, want, c.Notes)
 		}
@@ -73,6 +74,9 @@ func TestStepsThatTheCopyDidNotRunAreListed(t *testing.T) {
 	ran := []operation.StepTime{{Step: "stop m1"}, {Step: "compact below 9"}}
 	if got := ListUnrehearsed(original, planned, ran); !slices.Equal(got, []string{"stop b"}) {
 		t.Errorf("got %q", got)
+	}
+	if got := ListUnrehearsed(original, planned, ran[:1]); !slices.Equal(got, []string{"stop b", "compact below 7"}) {
+		t.Errorf("without a compaction: got %q", got)
 	}
 }
 

@@ -22,7 +22,7 @@ func VerifyRehearsable(ctx context.Context, original *lab.Env, k operation.Kind,
 		return err
 	}
 
-	for _, s := range original.Look(ctx) {
+	for _, s := range lookAtOriginal(ctx, original) {
 		if s.Up && !s.Absent && s.Leader == "" {
 			return lab.Failf("%s runs, but knows no leader. It would be healthy in a copy, so the steps and times would be different", s.Name)
 		}

@@ -48,6 +48,33 @@ func TestAMemberWithoutALeaderIsNotRehearsed(t *testing.T) {
 	}
 }
 
+func TestTheAlarmOfASlowMemberIsNoticed(t *testing.T) {
+	looks := 0
+	original := &lab.Env{Cluster: &lab.Cluster{Dir: t.TempDir()}, Observe: func(context.Context, *lab.Cluster) []lab.Status {
+		looks++
+		if looks%3 != 0 {
+			return []lab.Status{{Name: "m1"}, {Name: "m2"}}
+		}
+		return []lab.Status{{Name: "m1", Up: true, Leader: "1", Alarms: []string{"NOSPACE"}}, {Name: "m2"}}
+	}}
+	for range 3 { // Each time, another look is the one that gets an answer.
+		change := &operation.Change{New: func() operation.Operation { return busy{} }}
+		err := rehearsal.VerifyRehearsable(t.Context(), original, operation.Kind{}, change)
+		if lab.VerdictOf(err) != lab.Fail || !strings.Contains(err.Error(), "m1 has the alarm NOSPACE") {
+			t.Errorf("got %v, want a refusal that names the alarm", err)
+		}
+	}
+}
+
+func TestASilentClusterIsNotCopied(t *testing.T) {
+	original := &lab.Env{Cluster: &lab.Cluster{Dir: t.TempDir()}, Observe: func(context.Context, *lab.Cluster) []lab.Status {
+		return []lab.Status{{Name: "m1"}}
+	}}
+	if _, err := rehearsal.Take(t.Context(), original, rehearsal.Options{}); err == nil || !strings.Contains(err.Error(), "no member answers") {
+		t.Errorf("got %v", err)
+	}
+}
+
 // busy is an operation that always has a step.
 type busy struct{}
 
