@@ -68,6 +68,16 @@ func TestACopyHasTheEtcdThatRunsNow(t *testing.T) {
 	}
 }
 
+func TestSettingsInWhichMembersDifferAreListed(t *testing.T) {
+	byMember := []map[string]string{
+		{"name": "a", "max-txn-ops": "50", "pre-vote": "true", "snapshot-count": "7"},
+		{"name": "b", "max-txn-ops": "500", "pre-vote": "1", "snapshot-count": "7", "quota-backend-bytes": ""},
+	}
+	if got := listUneven(byMember); !slices.Equal(got, []string{"max-txn-ops", "quota-backend-bytes"}) {
+		t.Errorf("got %q", got)
+	}
+}
+
 func TestStepsThatTheCopyDidNotRunAreListed(t *testing.T) {
 	original := &lab.Cluster{Nodes: []*lab.Node{{Name: "a"}, {Name: "b"}}}
 	planned := []operation.Step{{Name: "stop a"}, {Name: "stop b"}, {Name: "compact below 7", Identity: "compact"}}

@@ -22,7 +22,8 @@ func VerifyRehearsable(ctx context.Context, original *lab.Env, k operation.Kind,
 		return err
 	}
 
-	for _, s := range lookAtOriginal(ctx, original) {
+	look := lookAtOriginal(ctx, original)
+	for _, s := range look {
 		if s.Up && !s.Absent && s.Leader == "" {
 			return lab.Failf("%s runs, but knows no leader. It would be healthy in a copy, so the steps and times would be different", s.Name)
 		}
@@ -30,5 +31,14 @@ func VerifyRehearsable(ctx context.Context, original *lab.Env, k operation.Kind,
 			return lab.Failf("%s has the alarm %s. A copy has none, so its steps and times would be different", s.Name, lab.JoinAll(s.Alarms))
 		}
 	}
-	return nil
+	return refuseUnevenChanges(ctx, original, look)
+}
+
+// refuseUnevenChanges is needed because a member of a lab may have a setting with which it has never started, and can't.
+func refuseUnevenChanges(ctx context.Context, original *lab.Env, look []lab.Status) error {
+	byMember, err := readAllChanges(ctx, original, look)
+	if keys := listUneven(byMember); len(keys) > 0 {
+		return lab.Failf("the members differ in %s. A copy gives all of them the same value, which could hide a problem", lab.JoinAll(keys))
+	}
+	return err
 }

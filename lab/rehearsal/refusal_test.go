@@ -70,7 +70,8 @@ func TestASilentClusterIsNotCopied(t *testing.T) {
 	original := &lab.Env{Cluster: &lab.Cluster{Dir: t.TempDir()}, Observe: func(context.Context, *lab.Cluster) []lab.Status {
 		return []lab.Status{{Name: "m1"}}
 	}}
-	if _, err := rehearsal.Take(t.Context(), original, rehearsal.Options{}); err == nil || !strings.Contains(err.Error(), "no member answers") {
+	_, err := rehearsal.Take(t.Context(), original, rehearsal.Options{})
+	if err == nil || !strings.Contains(err.Error(), "no member answers") {
 		t.Errorf("got %v", err)
 	}
 }

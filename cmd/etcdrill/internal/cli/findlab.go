@@ -64,6 +64,9 @@ func (a *App) CopyLabIf(
 	for _, n := range c.Notes {
 		a.Say("%s", n)
 	}
+	if faults, _ := ActiveFaults(c.From); len(faults) > 0 { // The copy is usable without this list.
+		a.Say("%s has active faults, which are not injected into the copy: %s", e.Title(), lab.JoinAll(faults))
+	}
 	return c, nil
 }
 
