@@ -88,7 +88,16 @@ func TestLogin(t *testing.T) {
 	}
 	save("correct horse") // without the token of the requests before
 	cli := labtest.Connect(t, l.Cluster)
-	err := lab.Until(ctx, "an answer in less time than a login takes", func(ctx context.Context) error {
+	before := logins()
+	err := lab.Each(make([]int, 50), func(int, int) error { _, err := cli.Get(ctx, "color"); return err })
+	if n := logins() - before; err != nil || n != 1 {
+		t.Errorf("50 requests: %d logins, %v", n, err)
+	}
+
+	// This comes last, because a login that outlasts its request saves its token at any time.
+	save("correct horse")
+	cli = labtest.Connect(t, l.Cluster)
+	err = lab.Until(ctx, "an answer in less time than a login takes", func(ctx context.Context) error {
 		ctx, cancel := context.WithTimeout(ctx, 100*time.Millisecond)
 		defer cancel()
 		_, err := cli.Get(ctx, "color")
@@ -96,13 +105,6 @@ func TestLogin(t *testing.T) {
 	})
 	if err != nil {
 		t.Error(err)
-	}
-	save("correct horse")
-	cli = labtest.Connect(t, l.Cluster)
-	before := logins()
-	err = lab.Each(make([]int, 50), func(int, int) error { _, err := cli.Get(ctx, "color"); return err })
-	if n := logins() - before; err != nil || n != 1 {
-		t.Errorf("50 requests: %d logins, %v", n, err)
 	}
 
 	for _, c := range l.Commands() {
