@@ -145,7 +145,7 @@ kube-programs: ## the programs of Kubernetes in your cache, built once in ten mi
 	fixtures/kube/build "$${XDG_CACHE_HOME:-$$HOME/.cache}/etcdrill-kube" 1.37.0
 
 # An S3 server, of the module proxy.
-S3 = GOBIN=$(CURDIR)/bin $(GO) install github.com/versity/versitygw/cmd/versitygw@v1.8.0
+S3 = GOBIN=$(CURDIR)/bin $(GO) install github.com/versity/versitygw/cmd/versitygw@v1.12.0
 
 # API servers use two cores each while they start, so one lab at a time.
 test-kube: build kube-programs ## API servers beside etcd, and kubeadm in containers; ALL=1: all drills of Kubernetes on this machine, and a hunt in Pods
@@ -315,11 +315,11 @@ format-pages: ## format the scripts and styles of the pages
 lint-pages:
 	@dir=$$(mktemp -d) && trap 'rm -rf "$$dir"' EXIT && cp $(PAGE_CODE) "$$dir" && $(BEAUTIFY) "$$dir"/* && \
 	for file in $(PAGE_CODE); do cmp -s $$file "$$dir/$${file##*/}" || { echo "$$file: run make format-pages"; exit 1; }; done && \
-	$(GO) run github.com/evanw/esbuild/cmd/esbuild@v0.25.10 $(PAGE_CODE) --outdir="$$dir/out" --log-level=warning 2>"$$dir/said" && \
+	$(GO) run github.com/evanw/esbuild/cmd/esbuild@v0.28.2 $(PAGE_CODE) --outdir="$$dir/out" --log-level=warning 2>"$$dir/said" && \
 	! grep -q WARNING "$$dir/said" || { cat "$$dir/said" 2>/dev/null; exit 1; }
 
 # vet and staticcheck read all code, so golangci-lint, which reports on new code only, need not repeat them.
-GOLANGCI ?= $(GO) run github.com/golangci/golangci-lint/v2/cmd/golangci-lint@v2.15.0
+GOLANGCI ?= $(GO) run github.com/golangci/golangci-lint/v2/cmd/golangci-lint@v2.16.0
 LINTED    = $(shell awk '/new-from-rev:/ {print $$2}' .golangci.yml)
 PLAIN     = $(shell awk '/new-from-rev:/ {print $$2}' .golangci-plain.yml)
 WHOLLY_PLAIN = ./lab/data/salvage ./lab/data/undelete ./lab/data/history ./lab/recovery/incident ./lab/hunt/model ./lab/apptest ./drivers/apps

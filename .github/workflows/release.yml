@@ -24,7 +24,7 @@ jobs:
       - uses: actions/checkout@v4
         with: {fetch-depth: 0}
       - uses: actions/setup-go@v5
-        with: {go-version: '1.26', check-latest: true} # with Go's latest fixes
+        with: {go-version: '1.27', check-latest: true} # with Go's latest fixes
       - run: sudo apt-get update && sudo apt-get install --yes mmdebstrap debian-archive-keyring
       - run: make dist
       - run: .ci/publish

@@ -7,8 +7,8 @@ import (
 	"testing"
 	"time"
 
+	"charm.land/cvt"
 	"github.com/charmbracelet/x/ansi"
-	"github.com/charmbracelet/x/vt"
 	"github.com/creack/pty"
 )
 
@@ -16,7 +16,7 @@ import (
 type terminal struct {
 	t      *testing.T
 	keys   *os.File
-	screen *vt.SafeEmulator
+	screen *cvt.SafeEmulator
 	ended  chan error
 }
 
@@ -28,7 +28,7 @@ func openTerminal(t *testing.T) *terminal {
 	if err != nil {
 		t.Fatal(err)
 	}
-	x := &terminal{t, f, vt.NewSafeEmulator(80, 24), make(chan error, 1)}
+	x := &terminal{t, f, cvt.NewSafeEmulator(80, 24), make(chan error, 1)}
 	go io.Copy(x.screen, f) // ends with an error once the program has ended
 	go io.Copy(f, x.screen) // answers of the terminal
 	go func() { x.ended <- c.Wait() }()

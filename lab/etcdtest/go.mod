@@ -1,3 +1,3 @@
 module github.com/etcdrill/etcdrill/lab/etcdtest
 
-go 1.22
+go 1.27.0

@@ -51,7 +51,7 @@ func TestSumChecksNothing(t *testing.T) { Sum(2) }
 func TestOnlyATestThatChecksTheResultCatchesAMutant(t *testing.T) {
 	var report bytes.Buffer
 	o := options{root: t.TempDir(), out: t.TempDir(), patterns: []string{"."}, size: 100, report: &report, progress: io.Discard}
-	for name, text := range map[string]string{"go.mod": "module votes\ngo 1.26\n", "a.go": sampleCode, "a_test.go": sampleTests} {
+	for name, text := range map[string]string{"go.mod": "module votes\ngo 1.27\n", "a.go": sampleCode, "a_test.go": sampleTests} {
 		if err := writeFile(filepath.Join(o.root, name), []byte(text)); err != nil {
 			t.Fatal(err)
 		}

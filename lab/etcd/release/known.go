@@ -11,7 +11,7 @@ import (
 )
 
 // newest are the newest releases when this etcdrill was made. There may be newer ones.
-var newest = []string{"3.4.45", "3.5.37", "3.6.17", "3.7.4"}
+var newest = []string{"3.4.45", "3.5.37", "3.6.18", "3.7.5"}
 
 // Newest is the newest release of a minor release such as 3.5, as far as etcdrill knows; else empty.
 func Newest(minor string) string {

@@ -21,7 +21,8 @@ func ids(r Release) string {
 
 func TestLook(t *testing.T) {
 	const open = "db-rename-not-synced compaction-drops-put-event etcd#18055 etcd#21845 corrupt-alarm-without-damage txn-keeps-deleted-key "
-	const to3521 = open + "CVE-2026-33343 CVE-2026-33413 GHSA-xg4h-6gfc-h4m8 etcd#14009 etcd#18667 etcd#20221 " +
+	const to3536 = open + "defrag-rename-not-synced empty-range-end "
+	const to3521 = to3536 + "CVE-2026-33343 CVE-2026-33413 GHSA-xg4h-6gfc-h4m8 etcd#14009 etcd#18667 etcd#20221 " +
 		"etcd#20271 etcd#20418 etcd#20615 etcd#20967 etcd#21681 etcd#21736 etcd#22378 quota-ignores-nested-txn new-member-lacks-writes "
 	const to3512 = to3521 + "etcd#15247 etcd#17529 etcd#17780 etcd#18089 etcd#18799 etcd#19179 etcd#19557"
 	for version, want := range map[string]struct{ bugs, upgrade, adds string }{
@@ -30,9 +31,10 @@ func TestLook(t *testing.T) {
 		"v3.5.9-0\n":  {to3512, release.Newest("3.5"), "etcd#22376"},
 		"3.4.45":      {"etcd#18055 etcd#18667 etcd#22376", "", ""},
 		"3.4.41":      {"etcd#18055 etcd#18667 etcd#22376 etcd#20418 CVE-2026-33343 CVE-2026-33413", "3.4.45", ""},
-		"3.5.35":      {open + "etcd#18667 etcd#22376 new-member-lacks-writes", "", ""},
-		"3.6.14":      {open + "etcd#18667 etcd#22376 etcd#22378 leader-of-two-removed", release.Newest("3.6"), ""},
-		"3.7.4":       {open + "etcd#22376 leader-of-two-removed", "", ""},
+		"3.5.35":      {to3536 + "etcd#18667 etcd#22376 new-member-lacks-writes", release.Newest("3.5"), ""},
+		"3.6.14":      {to3536 + "etcd#18667 etcd#22376 etcd#22378 leader-of-two-removed", release.Newest("3.6"), ""},
+		"3.7.4":       {to3536 + "etcd#22376 leader-of-two-removed", "3.7.5", ""},
+		"3.7.5":       {open + "etcd#22376 leader-of-two-removed", "", ""},
 	} {
 		got, bugs := Look(version), strings.Join(slices.Sorted(strings.FieldsSeq(want.bugs)), " ")
 		if !got.Known || got.AsOf != AsOf || ids(got) != bugs || got.Upgrade != want.upgrade || strings.Join(got.Adds, " ") != want.adds {
@@ -77,9 +79,9 @@ func TestUpgrades(t *testing.T) {
 
 func TestCompare(t *testing.T) {
 	for way, want := range map[[2]string]string{
-		{"3.5.12", "3.5.37"}: "etcd 3.5.37 fixes 20 known bugs of 3.5.12",
-		{"3.5.37", "3.6.17"}: "etcd 3.6.17 has a known bug that 3.5.37 doesn't have, leader-of-two-removed: The first linearizable reads can return stale data after the leader of two members was removed",
-		{"3.5.37", "3.6.8"}:  "etcd 3.6.8 has 17 known bugs that can harm data or members. Upgrade to 3.6.17, which fixes 8 of them",
+		{"3.5.12", "3.5.37"}: "etcd 3.5.37 fixes 22 known bugs of 3.5.12",
+		{"3.5.37", "3.6.18"}: "etcd 3.6.18 has a known bug that 3.5.37 doesn't have, leader-of-two-removed: The first linearizable reads can return stale data after the leader of two members was removed",
+		{"3.5.37", "3.6.8"}:  "etcd 3.6.8 has 19 known bugs that can harm data or members. Upgrade to 3.6.18, which fixes 10 of them",
 		{"3.7.4", "3.7.99"}:  "etcdrill has no bug data for etcd 3.7.99",
 		{"3.7.4", "3.7.4"}:   "",
 	} {

@@ -5,7 +5,7 @@ import (
 )
 
 // AsOf is the date of the newest etcd releases whose changelogs were compared with the table.
-const AsOf = "2026-10-22"
+const AsOf = "2026-12-16"
 
 // Signs of a run, as `etcdrill hunt` names them.
 const (
@@ -33,6 +33,16 @@ func table() []Bug {
 		Issue: 14370, Damage: "A cluster with one member loses acknowledged writes if it crashes.",
 		Spans: []Span{{From: "3.4.0", Fixed: "3.4.21"}, {From: "3.5.0", Fixed: "3.5.5"}}, Evidence: Seen, Drill: "known-bug-14370",
 		Signs: []lab.Sign{lostWrites, stepLost, lab.SignWrongState},
+	}, {
+		Name:     "defrag-rename-not-synced",
+		Damage:   "A power failure after a defragmentation can bring back the old database, without the later writes.",
+		Spans:    []Span{{From: "3.5.0", Fixed: "3.5.37"}, {From: "3.6.0", Fixed: "3.6.18"}, {From: "3.7.0", Fixed: "3.7.5"}},
+		Evidence: Source,
+	}, {
+		Name:     "empty-range-end",
+		Damage:   "A request for one key can read or delete all keys from that key on, if its client sends an empty range end.",
+		Spans:    []Span{{From: "3.5.0", Fixed: "3.5.37"}, {From: "3.6.0", Fixed: "3.6.18"}, {From: "3.7.0", Fixed: "3.7.5"}},
+		Evidence: Source,
 	}, {
 		Issue: 14685, Damage: "A member that dies soon after a defragmentation applies writes twice. It differs from the others, and there is no alarm.",
 		Spans: []Span{{From: "3.5.0", Fixed: "3.5.6"}}, Evidence: Seen, Drill: "known-bug-14685",
