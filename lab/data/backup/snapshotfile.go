@@ -12,7 +12,6 @@ import (
 	"os"
 	"path/filepath"
 	"strings"
-	"syscall"
 
 	"github.com/etcdrill/etcdrill/lab"
 	"github.com/etcdrill/etcdrill/lab/etcd/datadir"
@@ -165,14 +164,17 @@ const growth = 64 << 20
 
 // save writes a snapshot into a temporary file. Its first page says how large its database is.
 func (a *archive) save(in *bufio.Reader, size int64) (string, error) {
-	dir := os.TempDir()
-	var there syscall.Statfs_t
-	if err := syscall.Statfs(dir, &there); err != nil {
-		return "", &fs.PathError{Op: "statfs", Path: dir, Err: err}
+	if size > LargestFile {
+		return "", refuseBomb(a.name, LargestFile)
 	}
-	if free := int64(there.Bavail) * int64(there.Bsize); size > free {
-		return "", lab.Failf("snapshot %s needs %s when unpacked, and %s has only %s left. Set TMPDIR to use another directory",
-			a.name, lab.Bytes(size).Rounded(), dir, lab.Bytes(free).Rounded())
+	dir := os.TempDir()
+	room, err := FindSpareRoom(dir)
+	if err != nil {
+		return "", err
+	}
+	if size > room {
+		return "", lab.Failf("snapshot %s needs %s when unpacked, and %s has only %s to spare. Set TMPDIR to use another directory",
+			a.name, lab.Bytes(size).Rounded(), dir, lab.Bytes(room).Rounded())
 	}
 	return fill(dir, func(out *os.File) error {
 		n, err := io.Copy(out, io.LimitReader(in, size+growth+1))
@@ -212,7 +214,7 @@ func (a *archive) readZip(f *os.File) error {
 		}
 		r, err := z.Open()
 		if err == nil {
-			guarded := &bounded{ctx: a.ctx, name: a.name, r: r, from: &counted{n: int64(z.CompressedSize64)}, free: 1 << 30}
+			guarded := &bounded{ctx: a.ctx, name: a.name, r: r, limit: LargestFile}
 			err = errors.Join(a.add(z.Name, guarded), r.Close())
 		}
 		if err != nil {

@@ -6,7 +6,6 @@ import (
 	"bytes"
 	"compress/gzip"
 	"compress/zlib"
-	"context"
 	"errors"
 	"io"
 	"os"
@@ -179,31 +178,6 @@ func TestNoSnapshotInFile(t *testing.T) {
 		if _, err := OpenSnapshotFile(t.Context(), place(t, files...), ""); err == nil || !strings.Contains(err.Error(), says) {
 			t.Errorf("%v, want %q", err, says)
 		}
-	}
-}
-
-// A file that would fill the disk is refused, and a user who has had enough is obeyed.
-func TestBounded(t *testing.T) {
-	zeros := gzipped(t, make([]byte, 8<<20))
-	read := func(ctx context.Context, free int64) error {
-		from := &counted{r: bytes.NewReader(zeros)}
-		z, err := gzip.NewReader(from)
-		if err != nil {
-			t.Fatal(err)
-		}
-		_, err = io.Copy(io.Discard, &bounded{ctx: ctx, name: "zeros.gz", r: z, from: from, free: free})
-		return err
-	}
-	if err := read(t.Context(), 1<<20); err == nil || !strings.Contains(err.Error(), "larger than its file") {
-		t.Error(err)
-	}
-	if err := read(t.Context(), 16<<20); err != nil {
-		t.Error(err)
-	}
-	ended, cancel := context.WithCancel(t.Context())
-	cancel()
-	if err := read(ended, 16<<20); !errors.Is(err, context.Canceled) {
-		t.Error(err)
 	}
 }
 

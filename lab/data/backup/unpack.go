@@ -9,6 +9,8 @@ import (
 	"context"
 	"errors"
 	"io"
+	"io/fs"
+	"syscall"
 
 	"github.com/klauspost/compress/zstd"
 	"github.com/ulikunitz/xz"
@@ -40,63 +42,81 @@ func openZstd(r io.Reader) (io.Reader, error) {
 // mostLayers is how often a file may be packed into another one.
 const mostLayers = 4
 
+// Limits for what comes out of a packed file. They go by its content, because a ratio would depend on the packer: gzip makes
+// zeros 229 to 1,030 times smaller, and zstd shrinks a real database of free pages further than that.
+const (
+	// LargestFile is the limit for any content.
+	LargestFile = 64 << 30
+	// mostUndeclared is the limit for content that doesn't state its size. It has room for a database at etcd's default quota
+	// whose first page is damaged.
+	mostUndeclared = 2<<30 + growth
+)
+
 // Unpack reads through encryption and compressions, which it recognises by content. packed is false if there
 // are none. The name is for errors.
 func Unpack(ctx context.Context, name string, r io.Reader, identity string) (_ *bufio.Reader, packed bool, err error) {
-	for layer := range mostLayers {
+	return unpackWithin(ctx, name, r, identity, mostUndeclared)
+}
+
+func unpackWithin(ctx context.Context, name string, r io.Reader, identity string, undeclared int64) (*bufio.Reader, bool, error) {
+	var innermost *bounded
+	for range mostLayers {
 		in := bufio.NewReaderSize(r, 64<<10)
-		head, err := in.Peek(datadir.HeadSize)
+		head, err := in.Peek(tarHead)
 		if err != nil && !errors.Is(err, io.EOF) {
 			return nil, false, unpackError(ctx, name, err)
 		}
-		from := &counted{r: in}
-		var out io.Reader
-		if bytes.HasPrefix(head, []byte(ageMagic)) {
-			out, err = decrypt("snapshot", name, from, identity)
-			if err != nil {
-				return nil, false, err
-			}
+		out, err := openLayer(ctx, name, in, head, identity)
+		if err != nil {
+			return nil, false, err
 		}
-		for _, c := range compressions {
-			if !bytes.HasPrefix(head, []byte(c.magic)) {
-				continue
-			}
-			if out, err = c.open(from); err != nil {
-				return nil, false, unpackError(ctx, name, err)
-			}
+		if out == nil && innermost == nil {
+			return in, false, nil
 		}
 		if out == nil {
-			return in, layer > 0, nil
+			innermost.limit = findLimit(head, undeclared)
+			return in, true, nil
 		}
-		r = &bounded{ctx: ctx, name: name, r: out, from: from, free: 1 << 30}
+		innermost = &bounded{ctx: ctx, name: name, r: out, limit: LargestFile}
+		r = innermost
 	}
 	return nil, false, lab.Failf("snapshot %s is packed more than %d times. Unpack it first", name, mostLayers-1)
 }
 
-// counted counts what is read.
-type counted struct {
-	r io.Reader
-	n int64
+// openLayer decrypts or decompresses a stream that begins with head. It returns nil if the stream is plain.
+func openLayer(ctx context.Context, name string, r io.Reader, head []byte, identity string) (io.Reader, error) {
+	if bytes.HasPrefix(head, []byte(ageMagic)) {
+		return decrypt("snapshot", name, r, identity)
+	}
+	for _, c := range compressions {
+		if !bytes.HasPrefix(head, []byte(c.magic)) {
+			continue
+		}
+		out, err := c.open(r)
+		if err != nil {
+			return nil, unpackError(ctx, name, err)
+		}
+		return out, nil
+	}
+	return nil, nil
 }
 
-func (c *counted) Read(p []byte) (int, error) {
-	n, err := c.r.Read(p)
-	c.n += int64(n)
-	return n, err
+// findLimit returns how long content that begins with head may be.
+func findLimit(head []byte, undeclared int64) int64 {
+	if isTar(head) {
+		return LargestFile // It states the size of each file.
+	}
+	declared, _ := datadir.DatabaseSize(head)
+	return min(declared+undeclared, LargestFile)
 }
 
-// mostRatio is how many times larger than the file its content may be. gzip makes zeros 1030 times smaller, and
-// databases of etcd about 5 times.
-const mostRatio = 1000
-
-// bounded reads what comes out of a compressed file. It stops when ctx ends, and refuses a file that was made to fill a disk.
+// bounded reads what comes out of a packed file. It stops when ctx ends, and refuses a file that was made to fill a disk.
 type bounded struct {
-	ctx  context.Context
-	name string
-	r    io.Reader
-	from *counted
-	free int64 // so much may come out of any file
-	n    int64
+	ctx   context.Context
+	name  string
+	r     io.Reader
+	limit int64
+	read  int64
 }
 
 func (b *bounded) Read(p []byte) (int, error) {
@@ -104,10 +124,26 @@ func (b *bounded) Read(p []byte) (int, error) {
 		return 0, err
 	}
 	n, err := b.r.Read(p)
-	if b.n += int64(n); b.n > b.free && b.n/mostRatio > b.from.n {
-		return 0, lab.Failf("snapshot %s is more than %d times larger than its file, which looks like a decompression bomb. If you trust it, unpack it yourself", b.name, mostRatio)
+	b.read += int64(n)
+	if b.read > b.limit {
+		return 0, refuseBomb(b.name, b.limit)
 	}
 	return n, err
+}
+
+func refuseBomb(name string, limit int64) error {
+	return lab.Failf("snapshot %s unpacks to more than %s, which looks like a decompression bomb. If you trust it, unpack it yourself",
+		name, lab.Bytes(limit).Rounded())
+}
+
+// FindSpareRoom returns how much may be unpacked into a directory. A tenth of its free space stays for other programs.
+func FindSpareRoom(dir string) (int64, error) {
+	var disk syscall.Statfs_t
+	if err := syscall.Statfs(dir, &disk); err != nil {
+		return 0, &fs.PathError{Op: "statfs", Path: dir, Err: err}
+	}
+	free := int64(disk.Bavail) * int64(disk.Bsize)
+	return free - free/10, nil
 }
 
 // unpackError says that a packed file can't be read, unless err says more.

@@ -45,14 +45,15 @@ import (
 // The limits of the input.
 const (
 	mostFiles   = 10_000
-	largestFile = 64 << 30
+	largestFile = backup.LargestFile
 )
 
 // Files are data directories, databases, WALs and snapshots of one cluster.
 type Files struct {
 	options   Options
 	temp      string
-	seen      int // files that were looked at
+	room      int64 // bytes that may still be unpacked into temp
+	seen      int   // files that were looked at
 	open      []*file
 	wals      []*file
 	stores    []*file // databases and snapshots
@@ -88,6 +89,9 @@ func Open(ctx context.Context, paths []string, o Options) (_ *Files, err error) 
 		o.Say = func(string) {}
 	}
 	f := &Files{options: o}
+	if f.room, err = backup.FindSpareRoom(os.TempDir()); err != nil {
+		return nil, err
+	}
 	if f.temp, err = backup.TempDir(os.TempDir()); err != nil {
 		return nil, err
 	}
@@ -341,7 +345,7 @@ func (f *Files) copyStream(ctx context.Context, r io.Reader) (string, error) {
 		var n int
 		n, cut = r.Read(block)
 		if !bytes.Equal(block[:n], zeros[:n]) {
-			_, err = out.WriteAt(block[:n], size)
+			err = f.writeWithinRoom(out, block[:n], size)
 		}
 		size += int64(n)
 		err = errors.Join(err, ctx.Err())
@@ -356,9 +360,19 @@ func (f *Files) copyStream(ctx context.Context, r io.Reader) (string, error) {
 	return out.Name(), cut
 }
 
+// writeWithinRoom fails as a full disk would, but before the disk is full.
+func (f *Files) writeWithinRoom(out *os.File, data []byte, offset int64) error {
+	f.room -= int64(len(data))
+	if f.room < 0 {
+		return syscall.ENOSPC
+	}
+	_, err := out.WriteAt(data, offset)
+	return err
+}
+
 func explainTemp(err error) error {
 	if errors.Is(err, syscall.ENOSPC) {
-		return fmt.Errorf("%s is full: set TMPDIR to a directory with room for two copies of the database", os.TempDir())
+		return fmt.Errorf("%s has too little room: set TMPDIR to a directory with room for two copies of the database", os.TempDir())
 	}
 	return err
 }
