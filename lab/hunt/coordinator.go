@@ -18,7 +18,6 @@ import (
 	"github.com/etcdrill/etcdrill/lab"
 	"github.com/etcdrill/etcdrill/lab/base/exit"
 	"github.com/etcdrill/etcdrill/lab/base/versions"
-	"github.com/etcdrill/etcdrill/lab/data/backup"
 	"github.com/etcdrill/etcdrill/lab/drill"
 	"github.com/etcdrill/etcdrill/lab/engine"
 	"github.com/etcdrill/etcdrill/lab/etcd/release"
@@ -126,11 +125,9 @@ func (h *Coordinator) Close() error { return h.results.Close() }
 // where machines share their results, or empty.
 func (h *Coordinator) Open(ctx context.Context, store string, others []string) (err error) {
 	if store != "" {
-		opened, err := backup.OpenStore(h.Parts.NewEnv(&lab.Cluster{}), store)
-		if err != nil {
-			return exit.Usagef("--store: %s", err)
+		if h.shared, err = h.openShared(store); err != nil {
+			return err
 		}
-		h.shared = &Shared{Store: opened}
 	}
 	if h.results, err = OpenResults(h.Out); err != nil {
 		return err
@@ -152,7 +149,8 @@ func (h *Coordinator) Open(ctx context.Context, store string, others []string) (
 		}
 		for _, r := range old {
 			if r.Etcd != h.Release {
-				return exit.Usagef("%s has results for etcd %s, but this is %s", dir, r.Etcd, h.Release).Advise("choose another directory with --out DIR")
+				return exit.Usagef("%s has results for etcd %s, but this hunt is for %s", dir, r.Etcd, h.Release).
+					Advise("give each etcd version its own directory with --out DIR")
 			}
 			if r.Record != "" && dir != h.Out {
 				if r.Record, err = filepath.Rel(h.Out, filepath.Join(dir, r.Record)); err != nil {

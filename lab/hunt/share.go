@@ -79,7 +79,8 @@ func (h *Coordinator) receive(ctx context.Context) (int, error) {
 	}
 	for _, r := range results {
 		if r.Etcd != h.Release {
-			return 0, exit.Usagef("store %s has results for etcd %s, but this is %s", h.shared.Store.Where, r.Etcd, h.Release).Advise("--store takes another prefix")
+			return 0, exit.Usagef("store %s has results for etcd %s, but this hunt is for %s", h.shared.Store.Where, r.Etcd, h.Release).
+				Advise("give each etcd version its own prefix with --store")
 		}
 		h.add(&r)
 		if err := h.results.Add(r); err != nil {

@@ -7,6 +7,8 @@ import (
 	"strconv"
 	"strings"
 
+	embedded "go.etcd.io/etcd/api/v3/version"
+
 	"github.com/etcdrill/etcdrill/cmd/etcdrill/internal/cli"
 	"github.com/etcdrill/etcdrill/lab"
 	"github.com/etcdrill/etcdrill/lab/base/exit"
@@ -68,10 +70,11 @@ func (r *runCommand) listRound(c *chosenDrill, round int, labels map[string]stri
 	return work
 }
 
-// digestSelection is the same in all shards of one selection, wherever their files are.
+// digestSelection is the same in all shards of one selection, wherever their files are. Shards that ran different etcd versions
+// are different selections.
 func (r *runCommand) digestSelection(chosen []*chosenDrill) string {
 	var b strings.Builder
-	fmt.Fprintln(&b, r.times, r.slow, r.etcd, r.etcdDir, r.choice.set, r.cmd.Flag("like").Value)
+	fmt.Fprintln(&b, r.times, r.slow, cmp.Or(r.etcd, embedded.Version), r.choice.set, r.cmd.Flag("like").Value)
 	for _, c := range chosen {
 		fmt.Fprintln(&b, lab.DecodeText(c.text))
 		for _, v := range c.variants {

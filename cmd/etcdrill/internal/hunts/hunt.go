@@ -17,6 +17,7 @@ import (
 	"github.com/etcdrill/etcdrill/lab"
 	"github.com/etcdrill/etcdrill/lab/base/exit"
 	"github.com/etcdrill/etcdrill/lab/data/history"
+	"github.com/etcdrill/etcdrill/lab/etcd/release"
 	"github.com/etcdrill/etcdrill/lab/hunt"
 	"github.com/etcdrill/etcdrill/reports"
 )
@@ -65,20 +66,24 @@ With --store, several machines hunt together. --on kubernetes starts them.`,
 		if h.Driver, err = a.OpenNew(); err != nil {
 			return err
 		}
-		if err := h.Prepare(cmd.Context(), first, upgradeTo); err != nil {
-			return err
+		many.Parallel = 1 // that of this machine says nothing about others
+		if cmd.Flags().Changed("parallel") {
+			many.Parallel = h.Parallel
 		}
-		if many.On != "" {
-			many.Parallel = 1 // that of this machine says nothing about others
-			if cmd.Flags().Changed("parallel") {
-				many.Parallel = h.Parallel
-			}
-			if err := many.Plan(&h, first, store, upgradeTo, end); err != nil {
+		prepare := func() error {
+			if err := h.Prepare(cmd.Context(), first, upgradeTo); err != nil || many.On == "" {
 				return err
 			}
-			if dry {
-				return printManifests(a, many.Manifests())
-			}
+			return many.Plan(&h, first, store, upgradeTo, end)
+		}
+		if err := prepare(); err != nil {
+			return err
+		}
+		if dry && many.On != "" {
+			return printManifests(a, many.Manifests())
+		}
+		if err := keepStoredRelease(cmd.Context(), &h, store, others, prepare); err != nil {
+			return err
 		}
 		if err := h.Open(cmd.Context(), store, others); err != nil {
 			return err
@@ -98,6 +103,25 @@ With --store, several machines hunt together. --on kubernetes starts them.`,
 	podFlags(f, &many, &dry)
 	cli.EtcdFlag(cmd, &h.Etcd)
 	return cmd
+}
+
+// keepStoredRelease makes a hunt without --etcd continue with the version of its results, whichever etcd is embedded today.
+func keepStoredRelease(ctx context.Context, h *hunt.Coordinator, store string, others []string, prepare func() error) error {
+	if h.Etcd != "" {
+		return nil
+	}
+	stored, err := h.FindStoredRelease(ctx, store, others)
+	if err != nil || stored == "" || stored == h.Release {
+		return err
+	}
+	if release.Parse(stored) == "" {
+		return exit.Usagef("the stored results are for etcd %q, which is no version", stored).Advise("name its binaries with --etcd DIR")
+	}
+	h.Say("The stored results are for etcd %s, so this hunt keeps that version. To hunt in %s, start a new one with --out DIR.",
+		stored, h.Release)
+	h.Etcd = stored
+	h.Release = stored
+	return prepare()
 }
 
 func printSummary(out io.Writer, h *hunt.Coordinator, s hunt.Summary) {
