@@ -331,7 +331,7 @@ func TestKnownBugs(t *testing.T) {
 	for versions, want := range map[string]string{
 		"3.5.12 3.5.12 3.5.12":      "etcd 3.5.12 has",
 		"3.5.12 3.5.12 3.5.21-k3s1": "etcd 3.5.12 has, etcd 3.5.21-k3s1 has",
-		"3.5.36 3.5.36 3.5.36":      "", // only another minor release repairs what it has
+		"3.5.37 3.5.37 3.5.37":      "", // only another minor release repairs what it has
 		"3.99.0 3.99.0 3.99.0":      "",
 		"  ":                        "",
 	} {
