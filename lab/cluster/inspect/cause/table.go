@@ -1,6 +1,10 @@
 package cause
 
-import "github.com/etcdrill/etcdrill/lab"
+import (
+	"sync"
+
+	"github.com/etcdrill/etcdrill/lab"
+)
 
 // Kind names a cause.
 type Kind string
@@ -63,7 +67,7 @@ type row struct {
 
 // table has the first row that fits first. Faults of the host come before those of the data, because
 // etcd reports both with the same words: "failed to open database: permission denied".
-func table() []row {
+var table = sync.OnceValue(func() []row {
 	return []row{{
 		kind: NoBinary, fatal: []string{"Failed at step EXEC", "Failed to locate executable", "status=203/EXEC"},
 		says: "its binary is missing or can't be run",
@@ -183,4 +187,4 @@ func table() []row {
 		kind: DatabaseDiverged, fatal: []string{"found data inconsistency with peers"},
 		says: "its data differs from the other members'",
 	}}
-}
+})
