@@ -11,16 +11,8 @@
 // "No" and "could not tell" are different answers everywhere: only a [*Failure]
 // fails a drill. Every other error makes it an error, and neither is green.
 //
-// # Public packages
+// # What Go programs can rely on
 //
-// Programs may import these packages, and go on working with later releases:
-//
-//   - lab, these types
-//   - lab/drill, which reads drill files, and lab/engine, which runs them
-//   - lab/etcdtest, which gives Go tests a lab. It is a module of its own
-//   - drivers and drivers/local, which create labs
-//   - reports, except Hunt and what takes a results.Result
-//
-// They expose some types of lab/judge and drivers/lifecycle. Every other package
-// may change or move in any release.
+// Later releases keep what the manual shows: the module lab/etcdtest, and the names that the example of lab/engine uses.
+// Everything else in this module may change or move in any release.
 package lab

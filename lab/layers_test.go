@@ -48,7 +48,7 @@ var prohibitions = []prohibition{
 	{why: "it adds nothing to its users' go.mod", from: `lab/etcdtest/`, to: `[^/]+\.[^/]+/|ours/`},
 }
 
-// wiring may name supervisors. drivers/existing opens the platforms, so that no public package links client-go.
+// wiring may name supervisors. drivers/existing opens the platforms, so that a program that runs drills needn't link client-go.
 const wiring = `(lab/cluster/supervisor|drivers/existing)/`
 
 // judgeImport returns why a file must not import a package, or "" if it may.

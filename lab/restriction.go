@@ -63,30 +63,3 @@ func (c *Cluster) RefuseUnmet(need Need) error {
 func (n *Node) HasFixedConfig() bool {
 	return n.Etcd.Restriction.CanRejoin && !strings.HasPrefix(n.Etcd.Config, n.Host.Dir()+"/")
 }
-
-// Allows is Meets for the name of an operation.
-//
-// Deprecated: Use Meets.
-func (r Restriction) Allows(operation string) bool { return r.Meets(findReleasedNeed(operation)) }
-
-// RefuseRestricted is RefuseUnmet for the name of an operation.
-//
-// Deprecated: Use RefuseUnmet.
-func (c *Cluster) RefuseRestricted(operation string) error {
-	return c.RefuseUnmet(findReleasedNeed(operation))
-}
-
-// findReleasedNeed keeps the answers that users' programs got from release 89cdfa45. It gets no new names.
-func findReleasedNeed(operation string) Need {
-	switch operation {
-	case "free-space", "defrag-all", "update-peer-urls", "resume", "rollback":
-		return NeedRequests
-	case "readdress", "unsuspend", "start-majority":
-		return NeedRestart
-	case "restore", "backup-restore", "recover-quorum":
-		return NeedRestore
-	case "replace", "grow", "repair":
-		return NeedRejoin
-	}
-	return NeedSettings
-}

@@ -220,32 +220,3 @@ func ListTerms() []Term {
 		Unit: UnitSeconds, Source: FromRun, Topic: AboutSpeed, Grows: true,
 	}}
 }
-
-// ExpectTerm describes a term of `expect`.
-//
-// Deprecated: Use Term.
-type ExpectTerm struct {
-	Doc  string
-	Unit string // "s" time, "n" number, "B" size, "%" share, "/s" rate, "" a term alone
-	Arg  string // what follows a dot; "fault" may also be a named step, or be left out
-}
-
-// ExpectTerms is the whole language of `expect`.
-//
-// Deprecated: Use ListTerms.
-var ExpectTerms = describeTerms()
-
-func describeTerms() map[string]ExpectTerm {
-	all := map[string]ExpectTerm{}
-	for _, t := range ListTerms() {
-		described := ExpectTerm{Doc: t.Doc, Unit: t.Unit.Symbol(), Arg: string(t.Argument)}
-		if t.IsGuarantee {
-			described.Unit = ""
-		}
-		if t.Argument == "" && t.HasPeriods() {
-			described.Arg = "fault"
-		}
-		all[t.Name] = described
-	}
-	return all
-}

@@ -76,7 +76,7 @@ func (b *backend) findings(t *testing.T, cluster string) []string {
 func (b *backend) explain(t *testing.T, cluster string) []diagnosis.Finding {
 	t.Helper()
 	var findings []diagnosis.Finding
-	cmd := b.command("doctor", "--cluster", cluster, "-o", "json")
+	cmd := b.command("doctor", "--lab", cluster, "-o", "json")
 	out, err := cmd.Output()
 	if exited, ok := err.(*exec.ExitError); ok && exited.ExitCode() != exit.Fail && exited.ExitCode() != exit.Unknown || err != nil && !ok || json.Unmarshal(out, &findings) != nil {
 		t.Fatalf("%v\n%s", err, out)

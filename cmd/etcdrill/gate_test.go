@@ -17,6 +17,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/etcdrill/etcdrill/cmd/etcdrill/internal/cli"
+	"github.com/etcdrill/etcdrill/fixtures/testenv"
 )
 
 // situation gives a command something to do on the cluster of newTwoClusters.
@@ -52,7 +53,7 @@ func listSituations() map[string]situation {
 		"operations":         {args: "--discard", prepare: func(c *twoClusters) { c.first.change("", "restore", "good", "--force") }},
 		"switch":             {args: "machine1,machine2,machine4"},
 		"readdress":          {refusal: "nothing to do"},
-		"upgrade":            {args: "--to-dir " + os.Getenv("ETCDRILL_OLD_ETCD"), refusal: "upgrade"},
+		"upgrade":            {args: "--to " + os.Getenv("ETCDRILL_OLD_ETCD"), refusal: "upgrade"},
 		"upgrade-kubernetes": {refusal: "nothing was changed"},
 		"rotate":             {refusal: "nothing was changed"},
 
@@ -107,7 +108,7 @@ func TestEveryChangeHasASituation(t *testing.T) {
 func TestZooEveryChangeLosesOnlyWhatWasConfirmed(t *testing.T) {
 	t.Parallel()
 	commands := findChanging()
-	seed := chooseSeed()
+	seed := testenv.Seed()
 	t.Logf("ETCDRILL_SEED=%d", seed)
 	for i, at := range rand.New(rand.NewPCG(seed, 0)).Perm(len(commands)) {
 		name := cli.CommandName(commands[at])

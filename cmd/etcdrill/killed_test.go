@@ -61,7 +61,7 @@ var killables = map[string]killable{
 		prepare: func(b *raised) { b.must("backup", "save", "--label", "first", "--no-boot") },
 		args:    func(*raised) []string { return []string{"backup", "restore", "first", "--no-backup"} }},
 	"upgrade": {members: 3, prepare: twoBuilds, also: oneBuild, args: func(b *raised) []string {
-		return []string{"upgrade", "--to-dir", b.builds[1]}
+		return []string{"upgrade", "--to", b.builds[1]}
 	}},
 	"update-peer-urls": {members: 3, thorough: true, args: mislist, also: checkListed},
 }

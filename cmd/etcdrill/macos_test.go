@@ -7,6 +7,8 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+
+	"github.com/etcdrill/etcdrill/fixtures/testenv"
 )
 
 // macCommands are what a stock macOS has, of the commands that operations might use.
@@ -25,10 +27,9 @@ for word; do
 done
 `
 
+//test:needs labs
 func TestOperationsNeedOnlyTheCommandsOfMacOS(t *testing.T) {
-	if testing.Short() {
-		t.Skip("it starts a lab: make test-labs")
-	}
+	testenv.SkipIfQuick(t)
 	t.Parallel()
 	bin := t.TempDir()
 	for name := range strings.FieldsSeq(macCommands) {
@@ -61,7 +62,7 @@ cat "$(command -v etcdrill)" /etc/hosts >next/etcd
 chmod +x next/etcd
 ln next/etcd next/etcdctl
 ln next/etcd next/etcdutl
-etcdrill upgrade --to-dir next
+etcdrill upgrade --to next
 has green`
 	home := t.TempDir()
 	t.Cleanup(func() { removeLabs(t, home) })

@@ -93,7 +93,7 @@ var trials = []trial{
 		b.hasLast()
 	}},
 	{operation: "upgrade, upgrade --down", try: func(b *attempt) {
-		up, down := []string{"upgrade", "--to-dir"}, []string{"upgrade", "--down", "--to-dir"}
+		up, down := []string{"upgrade", "--to"}, []string{"upgrade", "--down", "--to"}
 		switch versions.Minor(b.release) {
 		case "3.4":
 			b.operate(append(up, museum("3.5.35"))...)

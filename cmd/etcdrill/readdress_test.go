@@ -148,7 +148,7 @@ func TestZooNames(t *testing.T) {
 				s.sh(h, fmt.Sprintf("echo %s %s.test >>/etc/hosts", n.Addr(), n.Name()))
 			}
 		}
-		b.expect(t, 1, "etcdrill recover", "doctor", "--cluster", "prod")
+		b.expect(t, 1, "etcdrill recover", "doctor", "--lab", "prod")
 		b.expect(t, 0, "etcdrill readdress", "up", "prod", "--adopt", "prod", "--confirm", "prod")
 		b.expect(t, 1, "new addresses", "recover-quorum")
 		b.expect(t, 0, "pass", "readdress", "--serve-only")
@@ -191,7 +191,7 @@ func TestZooContainers(t *testing.T) {
 		})
 	}
 	const settings = "docker inspect etcd; cat /srv/.env 2>/dev/null || :"
-	b.expect(t, 1, "etcdrill recover", "doctor", "--cluster", "prod")
+	b.expect(t, 1, "etcdrill recover", "doctor", "--lab", "prod")
 	b.expect(t, 0, "etcdrill readdress", "up", "prod", "--adopt", "prod", "--confirm", "prod")
 	b.expect(t, 2, "containers", "recover-quorum")
 	b.expectKilled(t, 14, "readdress") // before the last host has moved

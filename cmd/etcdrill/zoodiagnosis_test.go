@@ -106,16 +106,15 @@ systemctl daemon-reexec; systemctl set-property etcd `
 	o.run(exit.Fail, "machine3: etcd ran out of memory", "doctor")
 }
 
+//test:needs labs
 func TestDiagnosisNamesASlowLink(t *testing.T) {
-	if testing.Short() {
-		t.Skip("make test-labs runs it")
-	}
+	testenv.SkipIfQuick(t)
 	t.Parallel()
 	b := admit(t, "", 3, "--election", "3s")
 	b.must("do", "move-leader", "--to", "m1")
 	b.must("break", "slow", "m2", "--delay", "200ms")
 	testenv.Until(t, time.Minute, "doctor to name the link", func(context.Context) error { // a busy disk would come first
-		out, _ := b.backend.command("doctor", "--cluster", b.id).CombinedOutput()
+		out, _ := b.backend.command("doctor", "--lab", b.id).CombinedOutput()
 		if !strings.Contains(string(out), "m2: its link to the leader is slow") {
 			return errors.New(string(out))
 		}

@@ -90,7 +90,7 @@ echo DAEMON_ARGS=--peer-auto-tls >>/etc/default/etcd; systemctl start --no-block
 func (s *site) loseQuorumAndRecover() {
 	s.t.Helper()
 	s.fill()
-	s.run("", "doctor", "--cluster", "prod")
+	s.run("", "doctor", "--lab", "prod")
 	if said := s.adopt("changes allowed", "--spares", "1"); strings.Contains(said, "next:") || strings.Count(said, " follower ") != 2 {
 		s.t.Errorf("a healthy cluster:\n%s", said)
 	}

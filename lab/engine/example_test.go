@@ -9,12 +9,14 @@ import (
 	"testing"
 
 	"github.com/etcdrill/etcdrill/drivers/local"
+	"github.com/etcdrill/etcdrill/fixtures/testenv"
 	"github.com/etcdrill/etcdrill/lab/drill"
 	"github.com/etcdrill/etcdrill/lab/engine"
 	"github.com/etcdrill/etcdrill/reports"
 )
 
 // A program or a Go test runs a drill, and writes the files that `etcdrill run` writes.
+// Later releases keep the names that this example uses.
 //
 // The hosts of a lab run etcdrill itself. Install it as the README says, and name it:
 //
@@ -40,8 +42,11 @@ func Example() {
 }
 
 // The example works, also twice in a row.
+//
+//test:needs labs
 func TestExample(t *testing.T) {
-	if testing.Short() || os.Getenv("ETCDRILL_BINARY") == "" {
+	testenv.SkipIfQuick(t)
+	if os.Getenv("ETCDRILL_BINARY") == "" {
 		t.Skip("make test-labs runs it")
 	}
 	t.Setenv("ETCDRILL_HOME", t.TempDir())

@@ -8,7 +8,7 @@ import (
 	"github.com/etcdrill/etcdrill/lab/drill"
 )
 
-// Upgrade gives measurements to a report that has none: one that a release up to aa81ae3d wrote, or that a program made.
+// Upgrade gives measurements to a report that has none: one that a release up to aa81ae3d wrote.
 // They are the figures of its other keys, as far as those go. The verdicts stay as they are.
 func Upgrade(r *lab.Report) {
 	if len(r.Measurements) > 0 {

@@ -7,18 +7,17 @@ import (
 	"github.com/etcdrill/etcdrill/lab/recovery"
 )
 
-func TestOperationsAreRefusedWhereTheLastReleaseRefusedThem(t *testing.T) {
-	for _, r := range []lab.Restriction{
-		{NoReconfigure: true, CanRejoin: true},
-		{NoReconfigure: true},
-		{NoReconfigure: true, NoRestore: true},
-		{NoReconfigure: true, NoRestore: true, NoRestart: true},
-	} {
-		for _, k := range recovery.Operations() {
-			//lint:ignore SA1019 It has the answers of that release.
-			if r.Meets(k.Needs) != r.Allows(k.Name) {
-				t.Errorf("%s under %+v: allowed: %t", k.Name, r, r.Meets(k.Needs))
-			}
+// An operation that needs less than it does would start on members that can't finish it.
+func TestOnlyTheseOperationsRunOnRestrictedMembers(t *testing.T) {
+	needs := map[string]lab.Need{
+		"free-space": lab.NeedRequests, "defrag-all": lab.NeedRequests, "update-peer-urls": lab.NeedRequests,
+		"readdress": lab.NeedRestart, "unsuspend": lab.NeedRestart, "start-majority": lab.NeedRestart,
+		"restore": lab.NeedRestore, "backup-restore": lab.NeedRestore, "recover-quorum": lab.NeedRestore,
+		"replace": lab.NeedRejoin, "grow": lab.NeedRejoin, "repair": lab.NeedRejoin,
+	}
+	for _, k := range recovery.Operations() {
+		if k.Needs != needs[k.Name] {
+			t.Errorf("%s has the need %d, want %d", k.Name, k.Needs, needs[k.Name])
 		}
 	}
 }

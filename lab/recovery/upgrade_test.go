@@ -41,13 +41,14 @@ func (b *bench) builds() string {
 	return strings.Join(out, " ")
 }
 
+//test:needs labs
 func TestUpgrade(t *testing.T) {
 	t.Parallel()
 	b := up(t, 3, 0)
 	b.Put(t, "kept", "1")
 	id, _ := b.cluster()
 	upgrade := func(dir string, o operation.Options) error {
-		return operation.Run(t.Context(), b.Env, "upgrade", &upgrade.Upgrade{Dir: dir}, o)
+		return operation.Run(t.Context(), b.Env, "upgrade", &upgrade.Upgrade{To: dir}, o)
 	}
 	b.says(upgrade(t.TempDir(), operation.Options{}), "expected an etcd that runs on this machine")
 	same := filepath.Dir(filepath.Join(b.Nodes[0].Etcd.Bin, "etcd"))

@@ -41,7 +41,7 @@ func ListStandard() []Metric {
 	}
 }
 
-// FindUnit goes by a metric's name. It returns the Unit of a lab.ExpectTerm, and the factor that converts values to it.
+// FindUnit goes by a metric's name. It returns the symbol of a lab.Unit, and the factor that converts values to it.
 func FindUnit(name string) (unit string, factor float64) {
 	name, _, _ = strings.Cut(name, "{")
 	switch {

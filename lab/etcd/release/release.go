@@ -48,14 +48,6 @@ func Parse(text string) string {
 	return found[1]
 }
 
-// AsDirectory makes text the path of a directory, also if it is named like a release.
-func AsDirectory(text string) string {
-	if Parse(text) != "" {
-		return "." + string(filepath.Separator) + text
-	}
-	return text
-}
-
 // FindAll returns a spec with directories instead of releases.
 func FindAll(ctx context.Context, spec lab.Spec, o Options) (lab.Spec, error) {
 	dir, err := findDir(ctx, spec.Etcd, o)
@@ -78,7 +70,7 @@ func findDir(ctx context.Context, given string, o Options) (string, error) {
 		return given, nil
 	}
 	if info, err := os.Stat(given); err == nil && info.IsDir() {
-		o.say("etcd %s is the release, not the directory of that name, which is %s", version, AsDirectory(given))
+		o.say("etcd %s is the release, not the directory of that name, which is ./%s", version, given)
 	}
 	return Find(ctx, version, o)
 }

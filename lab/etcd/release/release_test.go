@@ -33,11 +33,6 @@ func TestParse(t *testing.T) {
 			t.Errorf("%q: %q, want %q", text, got, want)
 		}
 	}
-	for text, want := range map[string]string{"v3.5.12": "./v3.5.12", "/opt": "/opt", "": ""} {
-		if got := AsDirectory(text); got != want {
-			t.Errorf("the directory %q: %q, want %q", text, got, want)
-		}
-	}
 }
 
 func TestCore(t *testing.T) {

@@ -36,9 +36,9 @@ import (
 // first converts its data to the old format.
 type Upgrade struct {
 	To   string `yaml:"to" input:"path" doc:"etcd version, such as 3.6.17, or a directory with etcd, etcdctl and etcdutl (default: the embedded ones)"`
-	Dir  string `yaml:"to-dir" doc:"deprecated alias of to, for directories"`
 	Down bool   `doc:"downgrade by one minor version"`
 
+	Dir     string      `yaml:"-" json:",omitempty"` // Stored journals may have it instead of To. Their steps need only Decided.
 	Decided UpgradePlan `yaml:"-"`
 
 	refusal error // see Refusal
@@ -77,7 +77,7 @@ func (o *obstacles) hasOtherProgram(ctx context.Context, e *lab.Env, m *lab.Node
 func (u *Upgrade) Decide(ctx context.Context, e *lab.Env, reader *survey.Reader) error {
 	var d UpgradePlan
 	var size int64
-	dir, err := u.findDir(ctx, e)
+	dir, err := findDir(ctx, e, u.To)
 	if err != nil {
 		return err
 	}
@@ -228,14 +228,11 @@ func (u *Upgrade) checkPath(from, to string) error {
 // joins37 is the first 3.6 that etcd's upgrade guide allows in one cluster with 3.7.
 var joins37 = [3]int{3, 6, 11}
 
-// findDir finds the directory with the new etcd. It is empty for the embedded one.
-func (u *Upgrade) findDir(ctx context.Context, e *lab.Env) (string, error) {
-	number := release.Parse(u.To)
+// findDir finds the directory with the etcd that a version or a path names. It is empty for the embedded one.
+func findDir(ctx context.Context, e *lab.Env, to string) (string, error) {
+	number := release.Parse(to)
 	if number == "" {
-		return cmp.Or(u.To, u.Dir), nil
-	}
-	if u.Dir != "" {
-		return "", lab.KeyErrorf("{to}, {to-dir}: expected one of them")
+		return to, nil
 	}
 	if number == version.Version {
 		return "", nil
@@ -280,6 +277,24 @@ func findTools(dir string) (out []Binary, size int64, err error) {
 		size += n
 	}
 	return out, size, nil
+}
+
+// findPlannedTools returns the binaries to install. If the plan is for the embedded etcd, etcdrill itself may have been replaced
+// before a resume. Then it finds the planned version anew.
+func (d UpgradePlan) findPlannedTools(ctx context.Context, e *lab.Env) ([]Binary, error) {
+	isEmbedded := len(d.Tools) > 1 && d.Tools[0].File == d.Tools[1].File
+	if !isEmbedded {
+		return d.Tools, nil
+	}
+	if sum, _, err := lab.HashFile(d.Tools[0].File); err == nil && sum == d.Tools[0].SHA256 {
+		return d.Tools, nil
+	}
+	dir, err := findDir(ctx, e, d.To)
+	if err != nil {
+		return nil, err
+	}
+	tools, _, err := findTools(dir)
+	return tools, err
 }
 
 func (u *Upgrade) Steps(e *lab.Env) ([]operation.Step, error) {

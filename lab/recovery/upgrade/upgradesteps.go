@@ -43,7 +43,11 @@ func (c builder) uploadBinaries(d UpgradePlan, hosts []*lab.Node) {
 		Limit:  control.LargeDataLimit,
 		Before: func(ctx context.Context, e *lab.Env) error { return c.Was.CheckMembers(ctx, e, now) },
 		Do: func(ctx context.Context, e *lab.Env) error {
-			for _, t := range d.Tools {
+			tools, err := d.findPlannedTools(ctx, e)
+			if err != nil {
+				return err
+			}
+			for _, t := range tools {
 				sum, size, err := lab.HashFile(t.File)
 				if err != nil {
 					return err
@@ -53,7 +57,7 @@ func (c builder) uploadBinaries(d UpgradePlan, hosts []*lab.Node) {
 				}
 				err = lab.Each(hosts, func(_ int, m *lab.Node) error {
 					to := path.Join(c.binariesAside(m, coming), t.Name)
-					if first := d.Tools[0]; t.Name != first.Name && t.SHA256 == first.SHA256 {
+					if first := tools[0]; t.Name != first.Name && t.SHA256 == first.SHA256 {
 						_, err := e.Run(ctx, m.Host, lab.Cmd{Argv: []string{"ln", "-f", "--", path.Join(c.binariesAside(m, coming), first.Name), to}})
 						return err
 					}

@@ -40,7 +40,7 @@ func (f *file) checkNames() {
 	binaries := listBinaries(f.drill.Cluster)
 	for s := range f.drill.Each {
 		if s.Name == "upgrade" {
-			binaries = append(binaries, drill.FindValue(s.Args, "to"), drill.FindValue(s.Args, "to-dir"))
+			binaries = append(binaries, drill.FindValue(s.Args, "to"))
 		}
 	}
 	if slices.ContainsFunc(binaries, mayHaveOtherSettings) {

@@ -30,7 +30,7 @@ func Command(a *cli.App) *cobra.Command {
 		Long: `class prints the address of the teacher's page, plus an address and a join code for students, who only
 need a browser. Everyone predicts what a lesson will show, watches it happen, and does the exercises in
 their own lab. Without --listen, only this machine can open the pages. Ctrl-C ends the class and
-discards its names and labs. ` + "`etcdrill help classes`" + ` explains how to teach with it.`,
+discards its names and labs. ` + "`etcdrill help teaching`" + ` explains how to teach with it.`,
 		Args: cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			if labs < 0 {

@@ -87,7 +87,7 @@ func (a *App) CheckStatefulSetFlags() error {
 // AdoptStatefulSet returns the driver for drills that Adoption has prepared, and the commands that release held members. It
 // changes nothing.
 func (a *App) AdoptStatefulSet(ctx context.Context, ds []*lab.Drill) (*containers.Driver, []string, error) {
-	for _, name := range []string{"parallel", "etcd", "etcd-dir"} {
+	for _, name := range []string{"parallel", "etcd"} {
 		if flag := a.Command.Flag(name); flag.Value.String() != flag.DefValue {
 			return nil, nil, exit.Usagef("--%s is for labs, and can't be combined with --statefulset", name)
 		}

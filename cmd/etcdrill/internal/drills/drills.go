@@ -41,11 +41,11 @@ func completeDrills(*cobra.Command, []string, string) ([]string, cobra.ShellComp
 	return drillNames(), cobra.ShellCompDirectiveDefault
 }
 
-// drillNames lists the names of shipped drills, also those of earlier releases.
+// drillNames lists the names of shipped drills.
 func drillNames() []string {
 	var out []string
 	for _, f := range scenarios.All() {
-		out = append(append(out, f.Name), f.Also...)
+		out = append(out, f.Name)
 	}
 	return out
 }

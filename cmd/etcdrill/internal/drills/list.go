@@ -135,12 +135,16 @@ func findAmong(ctx context.Context, a *cli.App, files []scenarios.File, words, t
 		}
 		caps[name] = drv.Capabilities(ctx)
 	}
+	isGroup := len(words) == 1 && slices.Contains(ListGroups(), words[0])
 	for _, f := range files {
+		if isGroup && f.Group != words[0] {
+			continue
+		}
 		d, err := source{file: f.Path, text: f.Source}.preview(a.Parts.Catalog)
 		if err != nil {
 			return nil, err
 		}
-		if len(tags) > 0 && !slices.ContainsFunc(tags, d.Has) || !matches(d, f, words) {
+		if len(tags) > 0 && !slices.ContainsFunc(tags, d.Has) || !isGroup && !matches(d, words) {
 			continue
 		}
 		l := listed{Name: d.Name, Title: d.Title, Group: f.Group, Tags: d.Tags, Minutes: d.Minutes, Drivers: map[string]string{}}
@@ -160,12 +164,9 @@ func findAmong(ctx context.Context, a *cli.App, files []scenarios.File, words, t
 	return all, nil
 }
 
-// matches tells whether a drill is of the group, or has all words.
-func matches(d *lab.Drill, f scenarios.File, words []string) bool {
-	if len(words) == 1 && slices.Contains(ListGroups(), words[0]) {
-		return f.Group == words[0]
-	}
-	text := strings.Join(slices.Concat([]string{d.Name, d.Title}, d.Tags, f.Also, listTopics(d)), " ")
+// matches tells whether a drill has all words.
+func matches(d *lab.Drill, words []string) bool {
+	text := strings.Join(slices.Concat([]string{d.Name, d.Title}, d.Tags, listTopics(d)), " ")
 	if runsOnExisting(*d) {
 		text += " staging"
 	} else if slices.Contains(words, "existing") {

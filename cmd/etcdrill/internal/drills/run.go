@@ -35,7 +35,6 @@ type runCommand struct {
 	seed     uint64
 	keep     string
 	etcd     string
-	etcdDir  string
 	vary     []string
 	shard    string
 	parallel int
@@ -85,8 +84,6 @@ behind, 130 interrupted.`,
 	f.Uint64Var(&r.seed, "seed", 0, "repeat the random choices of an earlier run")
 	f.StringVar(&r.keep, "keep", "never", "`when` to keep the lab: never, on-failure or always")
 	cli.EtcdFlag(cmd, &r.etcd)
-	f.StringVar(&r.etcdDir, "etcd-dir", "", "use the etcd, etcdctl and etcdutl binaries in this directory")
-	_ = f.MarkDeprecated("etcd-dir", "use --etcd, which also accepts versions")
 	f.BoolVar(&r.allowed, "allow-commands", false, "let the drills run their apps, probes and commands on this machine")
 	f.BoolVar(&r.isDry, "dry-run", false, "print what would be done, like etcdrill plan")
 	f.IntVar(&r.parallel, "parallel", 1, "run this many drills in parallel")

@@ -13,7 +13,6 @@ import (
 	"github.com/etcdrill/etcdrill/lab"
 	"github.com/etcdrill/etcdrill/lab/base/exit"
 	"github.com/etcdrill/etcdrill/lab/drill"
-	"github.com/etcdrill/etcdrill/lab/etcd/release"
 	"github.com/etcdrill/etcdrill/lab/steps/validate"
 	"github.com/etcdrill/etcdrill/reports/results"
 )
@@ -110,7 +109,7 @@ func (r *runCommand) checkAxis(axis vary.Axis) error {
 	switch {
 	case isSet:
 		return errors.New("--set gives it a value too. Remove one of them")
-	case axis.Target() == "cluster.etcd" && r.etcd+r.etcdDir != "":
+	case axis.Target() == "cluster.etcd" && r.etcd != "":
 		return errors.New("--etcd gives it a value too. Remove one of them")
 	case axis.Target() != "driver":
 		return nil
@@ -142,7 +141,7 @@ func (r *runCommand) applyFlags(ctx context.Context, d *lab.Drill, varied []dril
 	if err := r.adopts.Of([]*lab.Drill{d}); err != nil {
 		return err
 	}
-	d.Cluster.Etcd = cmp.Or(r.etcd, release.AsDirectory(r.etcdDir), d.Cluster.Etcd)
+	d.Cluster.Etcd = cmp.Or(r.etcd, d.Cluster.Etcd)
 	if err := r.like.apply(ctx, r.App, d, varied); err != nil {
 		return err
 	}

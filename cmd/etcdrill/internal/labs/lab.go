@@ -112,7 +112,7 @@ func (a commands) up() *cobra.Command {
 			case !target.CanWrite:
 				try = [2]string{"etcdrill up copy --like " + id + " --driver local", "a copy, to break and repair"}
 			case !target.CanDestroy:
-				try = [2]string{"etcdrill help recovery", "restore, move, upgrade, replace"}
+				try = [2]string{"etcdrill help moving", "restore, move, upgrade, replace"}
 			}
 			clients := "use etcdctl"
 			if len(kube.Servers(c)) > 0 {

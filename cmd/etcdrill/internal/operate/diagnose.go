@@ -211,7 +211,7 @@ func findHosts(ctx context.Context, drv lab.Driver, name string) (hosts []lab.Ho
 	}
 	if !ok {
 		return nil, nil, nil,
-			exit.Usagef("--cluster %s: there is no lab of that name, and --driver %s finds no other clusters", name, drv.Name())
+			exit.Usagef("--lab %s: there is no lab of that name, and --driver %s finds no other clusters", name, drv.Name())
 	}
 	hosts, leave, err = finder.FindHosts(ctx, name)
 	return hosts, faults, leave, err

@@ -84,10 +84,8 @@ Otherwise it checks what this machine lacks for drills, and with --driver ssh wh
 	cmd.Flags().StringVar(&release, "release", "", "with --pods: download this release, such as v1.36.5 (default: "+provision.TestedRelease+", which is tested)")
 	cmd.Flags().StringSliceVar(&releases, "etcd", nil, "with --fetch: download these etcd `versions` instead, such as 3.5.12,3.6.17; $ETCDRILL_ETCD_MIRROR")
 	cmd.Flags().StringVar(&cluster, "lab", "", "examine the lab of this `name`, or with --driver kind that kind cluster")
-	cmd.Flags().StringVar(&cluster, "cluster", "", "the same as --lab")
-	_ = cmd.Flags().MarkHidden("cluster")
 	cmd.SetFlagErrorFunc(func(c *cobra.Command, err error) error {
-		if bare, ok := errors.AsType[*pflag.ValueRequiredError](err); ok && slices.Contains([]string{"cluster", "lab"}, bare.GetSpecifiedName()) {
+		if bare, ok := errors.AsType[*pflag.ValueRequiredError](err); ok && bare.GetSpecifiedName() == "lab" {
 			return exit.Usagef("which cluster?").Advise("etcdrill doctor --lab NAME, or etcdrill doctor --inventory FILE")
 		}
 		return cli.WrongFlag(c, err)

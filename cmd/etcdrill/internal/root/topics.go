@@ -17,7 +17,7 @@ import (
 // topic is a page of the manual that `etcdrill help` shows.
 type topic struct {
 	name, short string
-	also        []string // names of pages that are now part of it
+	also        []string // words that people guess for it
 }
 
 func topics() []topic {
@@ -38,7 +38,7 @@ func topics() []topic {
 		{"repairs", "Which repair recover chooses, and when it refuses", nil},
 		{"damaged", "Damaged files, and going back in time", nil},
 		{"deleted", "Bring back deleted keys and namespaces", nil},
-		{"moving", "Replace members, move and upgrade a cluster", []string{"recovery", "elsewhere"}},
+		{"moving", "Replace members, move and upgrade a cluster", nil},
 		{"backups", "Save, test and restore snapshots and backups", nil},
 		{"nightly", "Test backups every night, with alerts and a history", nil},
 		{"hosts", "Reach your cluster: ssh, logins, confirmation codes", nil},
@@ -46,7 +46,7 @@ func topics() []topic {
 		{"safeguards", "What is checked before your cluster is changed", nil},
 		{"drivers", "Where drills run: processes, containers, ssh hosts", nil},
 		{"kubernetes", "API servers, nodes and load balancers", nil},
-		{"teaching", "Lessons, exercises, and a class in the browser", []string{"classes"}},
+		{"teaching", "Lessons, exercises, and a class in the browser", nil},
 		{"hunting", "Look for unknown etcd bugs", nil},
 		{"live-page", "Watch runs and labs in the browser", nil},
 		{"reference", "Limits, what was tried, and more pages", nil},
@@ -58,7 +58,7 @@ func topics() []topic {
 		{"found", "Bugs in etcd that drills have found", nil},
 		// The reference leads to these.
 		{name: "commands"}, {name: "steps"}, {name: "catalogue"}, {name: "matrix"}, {name: "kubernetes-matrix"}, {name: "benchmarks"}, {name: "versions"},
-		{name: "drill-file"}, {name: "drill-rules"}, {name: "salvage-method"}, {name: "gameday-rules"}, {name: "project-ci"},
+		{name: "drill-file"}, {name: "drill-rules"}, {name: "salvage-method"}, {name: "gameday-rules"}, {name: "project-ci"}, {name: "changelog"},
 	}
 }
 
