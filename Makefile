@@ -21,17 +21,14 @@ export ETCDRILL_UPDATE := $(UPDATE)
 .PHONY: clean $(shell sed -n 's/^\([a-z0-9-]*\):.*/\1/p' Makefile)
 
 help: ## this list
-	@sed -n 's/^\([a-z0-9-]*\):.* ## /\1\t/p' $(MAKEFILE_LIST) | expand -t 16
+	@sed -n 's/^\([a-z0-9-]*\):.* ## /\1\t/p' $(MAKEFILE_LIST) | expand -t 18
 
 build: ## the static binary, bin/etcdrill
 	$(GO) build -ldflags "$(LDFLAGS)" -o bin/etcdrill ./cmd/etcdrill
 
 # $(call tests,PACKAGES,FLAGS) runs tests. needs=WORD stands for those with that word in their //test:needs line.
-# With RERUN=1, as in CI, those that only missed a time limit run again: `go doc ./cmd/tools/rerun`. `make lint` vets.
-SUM_MODULE = gotest.tools/gotestsum@v1.13.0
-GOTESTSUM  = $(GO) run $(SUM_MODULE)
-SUM    = $(GOTESTSUM) --format pkgname --format-hide-empty-pkg --hide-summary skipped
-tests  = ALL=$(ALL) RERUN=$(RERUN) $(GO) run ./cmd/tools/rerun '$(1)' $(SUM) -- -vet=off $(2)
+# `go doc ./cmd/tools/runtests` has the rest. `make lint` vets.
+tests  = ALL=$(ALL) $(GO) run ./cmd/tools/runtests '$(1)' -vet=off $(2)
 # Members run from the binary that users run, not from that of the tests.
 BINARY = ETCDRILL_BINARY="$(CURDIR)/bin/etcdrill"
 # Where dozens of etcds share the processors, they need less of them with one thread each and fewer collections.
@@ -40,16 +37,13 @@ CROWDED = -exec 'env GOMAXPROCS=1 GOGC=400' -cpu 2
 # A module of its own, which ./... leaves out.
 ETCDTEST = $(GO) -C lab/etcdtest
 
-gotestsum:
-	$(GO) install $(SUM_MODULE)
-
 # Tests that are named with RUN also run if they are slow.
 CHOSEN = -vet=off $(if $(RUN),-v -run '$(value RUN)',-short) -timeout 20m -p 4 -parallel 4
 # Compiling is most of its time, and the compiler is faster if it collects garbage only when it must.
 test: GOFLAGS += '-toolexec=env GOGC=off GOMEMLIMIT=512MiB'
 test: build ## all packages, quick: no Docker, no network, no root; CHANGED=1, PKG=./lab/judge or RUN=TestName chooses some
 ifeq ($(CHANGED)$(PKG)$(RUN),)
-	$(BINARY) $(if $(RERUN),$(call tests,./...),$(GO) test ./... -vet=off) -short -timeout 10m -p 4 -parallel 4
+	$(BINARY) $(call tests,./...,-short -timeout 10m -p 3 -parallel 2)
 	$(BINARY) $(ETCDTEST) test -vet=off -short ./...
 else
 	@packages=$$($(if $(CHANGED),$(GO) run ./cmd/tools/affected,echo $(or $(PKG),./...))) || exit; ours=; \
@@ -64,8 +58,8 @@ endif
 test-like-macos: build ## the quick tests without what a Mac lacks; needs root
 	$(BINARY) $(GO) test ./... -vet=off -short -timeout 10m -p 4 -parallel 4 -exec "$(CURDIR)/.ci/like-macos"
 
-test-labs: build ## the same, and each action, fault and operation on labs of this machine
-	$(BINARY) $(call tests,./...,-timeout 20m -p 3 -parallel 4)
+test-labs: build ## what the quick tests leave out: each action, fault and operation on labs of this machine
+	$(BINARY) $(call tests,needs=labs,-timeout 20m -p 2 -parallel 3)
 	$(BINARY) $(ETCDTEST) test ./...
 
 # The packages whose own code starts goroutines, without the tests that compute for minutes on one of them.
@@ -74,7 +68,7 @@ SPAWN  = ^[[:space:]]*go |\.Go\(|AfterFunc\(|lab\.Each\(
 SPAWNS = $(shell git grep --untracked -lE '$(SPAWN)' -- '*.go' ':!*_test.go' ':!cmd/')
 RACED  = $(shell $(GO) list $(sort $(dir $(SPAWNS:%=./%))))
 test-race: build ## the quick tests of the packages with goroutines, with the race detector; ALL=1: all tests
-	CGO_ENABLED=1 GORACE=atexit_sleep_ms=0 $(BINARY) $(call tests,$(if $(ALL),./...,$(RACED) lacks=speed),-race $(if $(ALL),,-short) -timeout 20m -p 3 -parallel 4)
+	CGO_ENABLED=1 GORACE=atexit_sleep_ms=0 $(BINARY) $(call tests,$(if $(ALL),./...,$(RACED) lacks=speed),-race $(if $(ALL),,-short) -timeout 20m -p 2 -parallel 2)
 
 # DRILLS may also be a name or a tag.
 DRILLS ?= $(if $(ALL),all,cover)
@@ -102,24 +96,23 @@ test-faults: build ## operations whose calls to hosts fail, a sample; ALL=1: eac
 	$(call tests,needs=faults,-count 1 -timeout $(if $(ALL),0,20m) -parallel 4)
 
 # docs/contributing/project-ci.md, "An independent witness". Every fourth seed needs a container engine. The records stay in bin/witness.
-# The default seeds name their faults, so that a new fault doesn't change them. The format shows each seed as it ends.
-test-witness: SUM = $(GOTESTSUM) --format standard-verbose --hide-summary all
+# The default seeds name their faults, so that a new fault doesn't change them.
 test-witness: build ## the verdicts of two generated drills, checked by a plain etcd client; SEEDS=101-160 chooses others
 	$(if $(SEEDS),,rm -rf bin/witness;) mkdir -p bin/witness
 	ETCDRILL_WITNESS=$(or $(SEEDS),3:crash$(comma)7:rewind) $(BINARY) \
-	$(call tests,needs=witness,-count 1 -timeout 3h -artifacts -outputdir bin/witness)
+	$(call tests,needs=witness,-v -count 1 -timeout 3h -artifacts -outputdir bin/witness)
 
 # docs/contributing/project-ci.md, "Mutation tests". It is not part of CI. The same command continues an interrupted round.
 MUTATED ?= ./lab/judge ./lab/steps/check ./lab/cluster/inspect/diagnosis ./lab/recovery/plan ./lab/cluster/gate ./lab/cluster/operation \
 	./lab/cluster/supervisor/... ./drivers/containers
-test-mutants: ## how many of 100 one-line bugs the quick tests catch; SEED=7 draws others, MUTANTS=500 more
+test-mutants: ## how many of 100 one-line bugs the tests catch; SEED=7 draws others, MUTANTS=500 more
 	$(GO) run ./cmd/tools/mutants -seed $(or $(SEED),1) -n $(or $(MUTANTS),100) $(if $(FOR),-for $(FOR)) $(MUTATED)
 
 # Their sources lie outside, where no test looks at them.
-RELEASE ?= $(if $(ALL),350a14c 0dc0aab 82ffc7a a6a4ab95 89cdfa45) aa81ae3d
+RELEASE ?= $(if $(ALL),350a14c 0dc0aab 82ffc7a a6a4ab95 89cdfa45 aa81ae3d) 07886423
 test-release: $(RELEASE:%=test-release-%) ## labs and interrupted operations of the last release, with today's binary; ALL=1: of each
 test-release-%: build
-	@if ! git cat-file -e $*^{commit} 2>/dev/null; then echo "DONE 0 tests: this clone lacks the release $*"; exit; fi; \
+	@if ! git cat-file -e $*^{commit} 2>/dev/null; then echo "not tested: this clone lacks the release $*"; exit; fi; \
 	source=$$(mktemp -d) && trap 'rm -rf "$$source"' EXIT && git archive $* | tar -x -C "$$source" && \
 	$(GO) -C "$$source" build -ldflags "$(LDFLAGS)" -o "$(CURDIR)/bin/release/$*/etcdrill-release" ./cmd/etcdrill && \
 	export PATH="$(CURDIR)/bin/release/$*:$$PATH" && $(call tests,needs=release,-count 1 -timeout 10m)
@@ -135,9 +128,9 @@ test-museum: etcd-releases ## older etcds: their tools, their settings, what the
 	ETCDRILL_MUSEUM="$(MUSEUM)" ETCDRILL_RELEASES="$(RELEASES) $(PACKAGED)" ETCDRILL_DRILLS=$(if $(ALL),all,cover) ETCDRILL_DAMAGED=$(if $(ALL),100) ETCDRILL_ETCD_MIRROR=$${ETCDRILL_ETCD_MIRROR-off} $(BINARY) \
 	$(call tests,needs=old-etcds,-count 1 -timeout 90m -p 1 -parallel 4)
 
-# They are built from Go modules, which are everywhere. Some machines have them under the cache's older name.
+# They are built from Go modules, which are everywhere.
 etcd-releases: build ## the etcds of RELEASES in your cache, each built once in a minute
-	@mkdir -p "$(MUSEUM)" && cd "$(MUSEUM)" && for v in ../etcdrill-museum/v*; do [ ! -d "$$v" ] || [ -e "$${v##*/}" ] || ln -s "$$v" .; done
+	@mkdir -p "$(MUSEUM)"
 	ETCDRILL_ETCD_MIRROR=$${ETCDRILL_ETCD_MIRROR-off} bin/etcdrill doctor --fetch $(RELEASES:%=--etcd %) >/dev/null
 
 # Where no release can be downloaded, the module proxy has the source.
@@ -165,7 +158,7 @@ HAND := $(CURDIR)/bin/kubeadm
 kind-image: node-image kube-programs
 	fixtures/kind/make $(KIND) "$(KUBE)/v1.37.0" bin/etcdrill
 
-test-kind: kind-image ## clusters that others made, by kind and by kubeadm; needs a container engine; ALL=1: also drills on them, an external etcd, and a discard in a StatefulSet
+test-kind: kind-image ## clusters that others made, by kind and by kubeadm; needs a container engine; ALL=1: also an external etcd, and a discard in a StatefulSet
 	export PATH="$(KIND):$$PATH" ETCDRILL_KIND_CONFIG=$(KIND)/config.yaml ETCDRILL_MUST=kind $(BINARY); \
 	$(call tests,needs=kind,-timeout 30m -p 1)
 	fixtures/kind/cluster down $(HAND)
@@ -191,6 +184,15 @@ LAB_PORTS = $$(for by in $$(seq 0 100 700); do for port in 2379 2380 2385 6443; 
 node-image: build ## the image of hosts in containers, made once from Debian's packages; needs a container engine
 	ETCDRILL_HOME=$(CURDIR)/bin/node-image bin/etcdrill up image --driver docker --members 1
 	ETCDRILL_HOME=$(CURDIR)/bin/node-image bin/etcdrill down image --driver docker
+
+test-drivers: DRIVER = docker,ssh,kind
+test-drivers: kind-image etcd-releases ## one drill each on docker, ssh and kind, and one recover on hosts; needs a container engine
+	fixtures/node/machines down $(MACHINES)
+	fixtures/node/machines up $(MACHINES) 4
+	fixtures/node/machines harden $(MACHINES) $(LAB_PORTS)
+	PATH="$(KIND):$$PATH" ETCDRILL_KIND_CONFIG=$(KIND)/config.yaml $(BACKEND) $(call tests,needs=drivers,-count 1 -timeout 20m); \
+	code=$$?; fixtures/node/machines down $(MACHINES); \
+	rm -rf bin/recover; $(GO) run ./cmd/tools/incidents -out bin/recover -seeds 130 && exit $$code
 
 test-docker: build ## containers as hosts; needs a container engine; ALL=1: also operations killed at all records
 	$(BACKEND) $(call tests,needs=docker,-timeout 30m -p 1)
@@ -220,9 +222,9 @@ test-zoo: node-image ## clusters as kubeadm and k3s set them up: what doctor say
 	code=$$?; for dir in $(ZOOS); do fixtures/zoo/zoo down $$dir; done; exit $$code
 
 # `go doc ./cmd/tools/incidents`. With SEEDS, the same command continues an interrupted round.
-test-incidents: node-image etcd-releases ## recover on two generated incidents; SEEDS=3001-3054 chooses others
+test-incidents: node-image etcd-releases ## recover on a generated incident; ALL=1: on three; SEEDS=3001-3054 chooses others
 	$(if $(SEEDS),$(MAKE) kind-image,rm -rf bin/incidents)
-	$(GO) run ./cmd/tools/incidents -seeds $(or $(SEEDS),$(if $(ALL),10$(comma)4101$(comma))130$(comma)1021)
+	$(GO) run ./cmd/tools/incidents -seeds $(or $(SEEDS),$(if $(ALL),10$(comma)4101$(comma))1021)
 
 # In the two seeds of CI no member is in a crash loop, whose course depends on the speed of the machine.
 CONTAINED = $(GO) run ./cmd/tools/incidents -parallel 1
@@ -355,6 +357,9 @@ test-dist: build ## the archive and the image for this system, twice: the same b
 
 verify: ## what CI runs
 	.ci/run
+
+verify-platforms: ## what CI leaves out: hosts, Kubernetes, VMs, older etcds, browsers; PARTS="test-ssh test-vm" chooses some
+	.ci/run $(or $(PARTS),platforms)
 
 verify-all: ## everything there is, for hours
 	ALL=1 .ci/run

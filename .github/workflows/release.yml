@@ -15,7 +15,7 @@ jobs:
       - uses: actions/setup-go@v5
         with: {go-version-file: go.mod}
       - run: sudo apt-get update && sudo apt-get install --yes strace
-      - run: make test-drills RERUN=1
+      - run: make test-drills
   release:
     needs: [test, drills]
     permissions: {contents: write, packages: write}

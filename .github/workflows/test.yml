@@ -30,7 +30,7 @@ jobs:
       - uses: actions/checkout@v4
       - uses: actions/setup-go@v5
         with: {go-version-file: go.mod}
-      - run: make test RERUN=1
+      - run: make test
   labs:
     runs-on: ubuntu-latest
     timeout-minutes: 60
@@ -39,4 +39,4 @@ jobs:
       - uses: actions/setup-go@v5
         with: {go-version-file: go.mod}
       - run: sudo apt-get update && sudo apt-get install --yes strace
-      - run: make test-labs RERUN=1
+      - run: make test-labs

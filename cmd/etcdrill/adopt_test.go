@@ -12,7 +12,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/etcdrill/etcdrill/cmd/internal/triage"
+	"github.com/etcdrill/etcdrill/cmd/internal/outcome"
 	"github.com/etcdrill/etcdrill/drivers/ssh"
 	"github.com/etcdrill/etcdrill/fixtures/stock"
 	"github.com/etcdrill/etcdrill/fixtures/testenv"
@@ -233,7 +233,7 @@ func TestAdoptLookElsewhere(t *testing.T) {
 		}
 		start := time.Now()
 		data, traces := s.data(true), s.traces()
-		b.settle(t, triage.JudgeRun, "adopt-look", "--set", "cluster=prod-etcd")
+		b.settle(t, outcome.Check, "adopt-look", "--set", "cluster=prod-etcd")
 		t.Logf("took %s", time.Since(start).Round(time.Millisecond))
 		if d, tr := s.data(true), s.traces(); d != data || tr != traces {
 			t.Errorf("it was touched:\n%s%s\nbefore:\n%s%s", d, tr, data, traces)

@@ -13,7 +13,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/etcdrill/etcdrill/cmd/internal/triage"
+	"github.com/etcdrill/etcdrill/cmd/internal/outcome"
 	"github.com/etcdrill/etcdrill/drivers/local/labtest"
 	"github.com/etcdrill/etcdrill/fixtures/testenv"
 	"github.com/etcdrill/etcdrill/lab"
@@ -103,7 +103,7 @@ func TestPatroni(t *testing.T) {
 	if err != nil || ferr != nil || len(dirs) == 0 {
 		t.Fatalf("it needs Debian's patroni, python3-etcd and postgresql: %v", errors.Join(err, ferr))
 	}
-	here(t).settle(t, triage.JudgeRun, file, "--allow-commands", "--set", "BIN="+dirs[len(dirs)-1])
+	here(t).settle(t, outcome.Check, file, "--allow-commands", "--set", "BIN="+dirs[len(dirs)-1])
 }
 
 // A program that has not asked for it runs no command of a drill, and starts no lab for it.
@@ -124,10 +124,9 @@ type nameOnly struct{ lab.Driver }
 
 func (nameOnly) Name() string { return "none" }
 
+//test:needs labs
 func TestApplicationsEndWithAKilledRun(t *testing.T) {
-	if testing.Short() {
-		t.Skip("starts a lab")
-	}
+	testenv.SkipIfQuick(t)
 	t.Parallel()
 	b := here(t)
 	cmd := b.command("run", "-", "--allow-commands", "-v")

@@ -11,7 +11,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/etcdrill/etcdrill/cmd/internal/triage"
+	"github.com/etcdrill/etcdrill/cmd/internal/outcome"
 	"github.com/etcdrill/etcdrill/fixtures/testenv"
 	"github.com/etcdrill/etcdrill/lab"
 	"github.com/etcdrill/etcdrill/lab/base/exit"
@@ -96,7 +96,7 @@ func (b *backend) home() string { return filepath.Join(b.dir, "home") }
 
 func (b *backend) command(args ...string) *exec.Cmd {
 	if len(args) > 0 && args[0] == "run" && !slices.Contains(args, "--seed") {
-		args = append(slices.Clone(args), "--seed", strconv.FormatUint(chooseSeed(), 10))
+		args = append(slices.Clone(args), "--seed", strconv.FormatUint(testenv.Seed(), 10))
 	}
 	cmd := exec.Command(b.binary, args...)
 	cmd.Dir = b.dir
@@ -158,19 +158,19 @@ func story(r *lab.Report) (steps []string) {
 
 // The same file gives the same steps and the same verdict everywhere.
 //
-//test:needs docker ssh vm:all
+//test:needs drivers vm:all
 func TestSameDrillElsewhere(t *testing.T) {
 	backends(t, func(t *testing.T, b *backend) {
-		drills := map[string][]string{"docker": {"leader-kill", "partition-one-way"}, "ssh": {"slow-wal", "replace-dead-member"}}[b.driver]
+		drills := map[string][]string{"docker": {"leader-kill", "partition-one-way"}, "ssh": {"replace-dead-member", "slow-wal"}}[b.driver]
 		if !triesAll() {
-			drills = []string{drawDrill(t, b.driver)}
+			drills = drills[:1]
 		}
 		if testenv.Requires("vm") {
 			drills = []string{"leader-kill"}
 		}
 		for _, drill := range drills {
 			got := b.passes(t, drill)
-			here, ok := b.settle(t, triage.JudgeRun, drill, "--driver", "local")
+			here, ok := b.settle(t, outcome.Check, drill, "--driver", "local")
 			if want := story(here); ok && got != nil && !slices.Equal(got, want) {
 				t.Errorf("%s on %s: steps\n%s\nlocal:\n%s", drill, b.driver, strings.Join(got, "\n"), strings.Join(want, "\n"))
 			}
@@ -180,26 +180,24 @@ func TestSameDrillElsewhere(t *testing.T) {
 
 // Drills with nodes that kubeadm set up. TestShippedDrills has those with API servers beside etcd.
 //
-//test:needs kube kind:all
+//test:needs kube
 func TestKubernetes(t *testing.T) {
-	if !testenv.Requires("kube") && !testenv.Requires("kind") {
-		t.Skip("make test-kube and make test-kind run it")
+	if !testenv.Requires("kube") {
+		t.Skip("make test-kube runs it")
 	}
-	for _, c := range []struct{ must, driver, drill, cheaper string }{
-		{"kube", "docker", "lose-a-master", ""},
-		{"kube", "docker", "kubeadm-config-forgotten-bad", "doctor's test of that manifest"},
-		{"kind", "kind", "api-under-etcd-outage", ""},
-	} {
-		if !testenv.Requires(c.must) {
-			continue
-		}
-		t.Run(c.driver+" "+c.drill, func(t *testing.T) {
-			if c.cheaper != "" {
-				leaveToAll(t, c.cheaper)
-			}
-			built(t, c.driver, "").passes(t, c.drill)
-		})
+	t.Run("lose-a-master", func(t *testing.T) { built(t, "docker", "").passes(t, "lose-a-master") })
+	t.Run("kubeadm-config-forgotten-bad", func(t *testing.T) {
+		leaveToAll(t, "doctor's test of that manifest")
+		built(t, "docker", "").passes(t, "kubeadm-config-forgotten-bad")
+	})
+}
+
+//test:needs drivers
+func TestDrillOnKind(t *testing.T) {
+	if !testenv.Requires("kind") {
+		t.Skip("make test-drivers runs it")
 	}
+	built(t, "kind", "").passes(t, "api-under-etcd-outage")
 }
 
 // What processes cannot suffer, hosts do: a full disk, no power, and where they
@@ -267,7 +265,7 @@ func (b *backend) passes(t *testing.T, drill string) []string {
 	if testenv.Requires("vm") { // they may be emulated
 		args = append(args, "--slow", "10")
 	}
-	r, ok := b.settle(t, triage.JudgeRun, args...)
+	r, ok := b.settle(t, outcome.Check, args...)
 	if !ok {
 		return nil
 	}
@@ -360,7 +358,7 @@ func (b *backend) kills(t *testing.T, drill string, times int, most time.Duratio
 	if n, err := strconv.Atoi(os.Getenv("ETCDRILL_KILLS")); err == nil {
 		times = n
 	}
-	seed := chooseSeed()
+	seed := testenv.Seed()
 	moments := rand.New(rand.NewPCG(seed, 0))
 	t.Logf("%d kills, ETCDRILL_SEED=%d", times, seed)
 	for i := range times {

@@ -6,6 +6,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/etcdrill/etcdrill/fixtures/testenv"
 	"github.com/etcdrill/etcdrill/lab"
 )
 
@@ -128,10 +129,10 @@ func TestDamageWithoutQuorumOnReleases(t *testing.T) {
 }
 
 // Nothing shows the damage of the best member until etcd starts on its data.
+//
+//test:needs labs
 func TestNextSurvivorIsTried(t *testing.T) {
-	if testing.Short() {
-		t.Skip("make test-labs runs it")
-	}
+	testenv.SkipIfQuick(t)
 	t.Parallel()
 	b := admit(t, "", 5)
 	// Keys are seeded in any order, and damage to the page of the newest revision would show at once.

@@ -15,10 +15,10 @@ import (
 
 // A teacher and three students go through a lesson on a real cluster. The class ends with Ctrl-C, and
 // leaves nothing behind.
+//
+//test:needs labs
 func TestClass(t *testing.T) {
-	if testing.Short() {
-		t.Skip("it starts a lab: make test-labs")
-	}
+	testenv.SkipIfQuick(t)
 	t.Parallel()
 	b := here(t)
 	cmd := b.command("class", "--listen", "127.0.0.1:0", "-o", "json")

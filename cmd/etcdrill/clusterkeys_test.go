@@ -78,9 +78,9 @@ func keysInTests() map[string]struct{ file, sets string } {
 		"adopt.key":            {file: "../../drivers/ssh/adopt_test.go", sets: "a.Cert, a.Key ="},
 		"adopt.user":           {file: "adoptlost_test.go", sets: "--adopt-user"},
 		"adopt.password-file":  {file: "adoptlost_test.go", sets: "--adopt-password-file"},
-		"end.voters":           {file: "testdata/script/end.txtar", sets: "--set VOTERS="},
-		"end.learners":         {file: "testdata/script/end.txtar", sets: "--set LEARNERS="},
-		"end.skip":             {file: "testdata/script/end.txtar", sets: "--set SKIP="},
+		"end.voters":           {file: "testdata/labs/end.txtar", sets: "--set VOTERS="},
+		"end.learners":         {file: "testdata/labs/end.txtar", sets: "--set LEARNERS="},
+		"end.skip":             {file: "testdata/labs/end.txtar", sets: "--set SKIP="},
 	}
 }
 
@@ -111,6 +111,7 @@ func TestEveryClusterAndEndKeyIsObserved(t *testing.T) {
 	}
 }
 
+//test:needs labs
 func TestClusterKeysHaveTheirEffect(t *testing.T) {
 	t.Parallel()
 	plain := describeLab(t, startWrittenLab(t, ""))
@@ -131,6 +132,7 @@ func TestClusterKeysHaveTheirEffect(t *testing.T) {
 	}
 }
 
+//test:needs labs
 func TestBinaryIsAskedForItsSettings(t *testing.T) {
 	t.Parallel()
 	l := startWrittenLab(t, "members: 1, spares: 1, etcd-of: {m1: "+makeFork(t)+"}")

@@ -115,7 +115,7 @@ var noJSON = map[string]string{
 }
 
 func TestEveryCommandHasJSON(t *testing.T) {
-	script := testenv.ReadFile(t, "testdata/script/json.txtar")
+	script := testenv.ReadFile(t, "testdata/labs/json.txtar")
 	eachCommand(newCommands(io.Discard), func(c *cobra.Command) {
 		path := strings.TrimPrefix(c.CommandPath(), "etcdrill ")
 		first, _, _ := strings.Cut(path, " ")

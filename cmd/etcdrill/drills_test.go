@@ -12,7 +12,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/etcdrill/etcdrill/cmd/internal/triage"
+	"github.com/etcdrill/etcdrill/cmd/internal/outcome"
 	"github.com/etcdrill/etcdrill/drivers"
 	"github.com/etcdrill/etcdrill/fixtures/testenv"
 	"github.com/etcdrill/etcdrill/lab"
@@ -119,7 +119,7 @@ func TestShippedDrills(t *testing.T) {
 			t.Fatal(err)
 		}
 		drills = append(drills, d)
-		if !needsHosts(d) && !promisesLatency(d) {
+		if !needsHosts(d) && !promisesLatency(d) && !outcome.DependsOnRace(d.Name) {
 			used[d.Name] = uses(d, f.Group)
 			if f.Group == teach.LessonGroup {
 				lessons = append(lessons, d.Name)
@@ -127,6 +127,7 @@ func TestShippedDrills(t *testing.T) {
 		}
 	}
 	covering := cover(used, lessons...)
+	t.Cleanup(func() { refuseLeaks(t) })
 	for _, d := range drills {
 		switch {
 		case which == "all" || which == d.Name || d.Has(which):
@@ -149,7 +150,7 @@ func TestShippedDrills(t *testing.T) {
 			}
 			judge := judgeOrSkip
 			if testenv.Requires("trace") || testenv.Requires("kube") {
-				judge = triage.JudgeRun
+				judge = outcome.Check
 			}
 			r, ok := settle(t, judge, func(seed uint64) *lab.Report {
 				r, err := engine.Run(t.Context(), d, drv, engine.Options{Out: out, ID: engine.NewID(d.Name, time.Now(), rand.Uint64()), Seed: seed})
@@ -195,9 +196,9 @@ func TestKnownBugsOnReleases(t *testing.T) {
 		drill := "known-bug-" + c.bug
 		t.Run(drill, func(t *testing.T) {
 			b := here(t)
-			b.settle(t, triage.JudgeDamage, drill, "--etcd", c.has)
+			b.settle(t, outcome.CheckDamage, drill, "--etcd", c.has)
 			for range 3 {
-				b.settle(t, triage.JudgeRun, drill, "--etcd", c.fixed)
+				b.settle(t, outcome.Check, drill, "--etcd", c.fixed)
 			}
 		})
 	}
@@ -226,11 +227,9 @@ steps:
 
 // A run that is killed at any moment leaves nothing that gc does not remove.
 //
-//test:needs drills:all
+//test:needs labs drills:all
 func TestKilledRunsLeaveNothing(t *testing.T) {
-	if testing.Short() {
-		t.Skip("it starts a lab: make test-labs")
-	}
+	testenv.SkipIfQuick(t)
 	t.Parallel()
 	b := here(t)
 	drill := `apiVersion: etcdrill/v1

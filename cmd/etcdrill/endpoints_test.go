@@ -163,10 +163,9 @@ func TestEndpointsUsage(t *testing.T) {
 	runExpecting(t, exit.Usage, "snapshot save", "there is no lab")
 }
 
+//test:needs labs
 func TestEndpoints(t *testing.T) {
-	if testing.Short() {
-		t.Skip("starts etcd")
-	}
+	testenv.SkipIfQuick(t)
 	home, store, c := isolateEtcdctl(t), t.TempDir(), startHidden(t)
 	follower := slices.IndexFunc(c.addrs, func(addr string) bool {
 		s, err := c.client.Status(t.Context(), addr)

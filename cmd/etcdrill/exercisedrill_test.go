@@ -7,18 +7,19 @@ import (
 
 	"github.com/etcdrill/etcdrill/cmd/etcdrill/internal/cli"
 	"github.com/etcdrill/etcdrill/cmd/etcdrill/internal/drills"
-	"github.com/etcdrill/etcdrill/cmd/internal/triage"
+	"github.com/etcdrill/etcdrill/cmd/internal/outcome"
 	"github.com/etcdrill/etcdrill/drivers/local"
+	"github.com/etcdrill/etcdrill/fixtures/testenv"
 	"github.com/etcdrill/etcdrill/lab/engine"
 	"github.com/etcdrill/etcdrill/lab/teach"
 	"github.com/etcdrill/etcdrill/lab/teach/class"
 )
 
 // Each exercise of a lesson can be done on a lab of its own.
+//
+//test:needs labs
 func TestExercisesOfStudents(t *testing.T) {
-	if testing.Short() {
-		t.Skip("it starts labs: make test-labs")
-	}
+	testenv.SkipIfQuick(t)
 	t.Parallel()
 	a := &cli.App{Out: io.Discard, Err: io.Discard, Parts: engine.NewParts(), Driver: local.Name}
 	lessons, err := drills.Choose(a, &drills.Choice{Tags: []string{"lesson"}}, nil)
@@ -48,8 +49,8 @@ func TestExercisesOfStudents(t *testing.T) {
 				if err != nil {
 					t.Fatal(err)
 				}
-				if o := triage.JudgeRun(r); o.Kind != triage.Good {
-					t.Error(o)
+				if err := outcome.Check(r); err != nil {
+					t.Error(err)
 				}
 			})
 		}

@@ -12,24 +12,21 @@ import (
 )
 
 // The drill of --print runs on a local lab too.
+//
+//test:needs labs
 func TestGameDayJudgesRepairs(t *testing.T) {
 	const recoverLab = `etcdrill recover --confirm "$(etcdrill recover --dry-run -o json | sed 's/.*"code":"//; s/".*//')"`
-	for _, c := range []struct {
-		disaster, runbook, mistake string
-		isQuick                    bool
-	}{
-		{"total-loss", "etcdrill do start m1,m2,m3 --empty", "empty-cluster", true},
-		{"quorum-loss", recoverLab + "; exit 7", "", true},
-		{"damaged-files", recoverLab, "", false},
-		{"full-database", "etcdrill do disarm", "space-not-freed", false},
-		{"slow-disk", "true", "slow-leader", false},
-		{"partition", "true", "", false},
-		{"frozen-majority", "true", "not-repaired", false},
+	testenv.SkipIfQuick(t)
+	for _, c := range []struct{ disaster, runbook, mistake string }{
+		{"total-loss", "etcdrill do start m1,m2,m3 --empty", "empty-cluster"},
+		{"quorum-loss", recoverLab + "; exit 7", ""},
+		{"damaged-files", recoverLab, ""},
+		{"full-database", "etcdrill do disarm", "space-not-freed"},
+		{"slow-disk", "true", "slow-leader"},
+		{"partition", "true", ""},
+		{"frozen-majority", "true", "not-repaired"},
 	} {
 		t.Run(c.disaster, func(t *testing.T) {
-			if testing.Short() && !c.isQuick {
-				t.Skip("make test-labs runs it")
-			}
 			t.Parallel()
 			b := here(t)
 			text := helpOf(t, "gameday", c.disaster, "--print", "--", "sh", "-c", c.runbook)

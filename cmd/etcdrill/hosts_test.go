@@ -17,7 +17,7 @@ import (
 
 	"golang.org/x/crypto/ssh/knownhosts"
 
-	"github.com/etcdrill/etcdrill/cmd/internal/triage"
+	"github.com/etcdrill/etcdrill/cmd/internal/outcome"
 	"github.com/etcdrill/etcdrill/drivers/ssh"
 	"github.com/etcdrill/etcdrill/fixtures/testenv"
 	"github.com/etcdrill/etcdrill/lab"
@@ -291,7 +291,7 @@ func TestTwoRunsElsewhere(t *testing.T) {
 			if err := os.Mkdir(other.dir, 0o755); err != nil {
 				t.Fatal(err)
 			}
-			both.Go(func() { other.settle(t, triage.JudgeRun, "put-get") })
+			both.Go(func() { other.settle(t, outcome.Check, "put-get") })
 		}
 		both.Wait()
 		b.swept(t)

@@ -102,10 +102,10 @@ func TestInterruptAtQuestion(t *testing.T) {
 }
 
 // Ctrl-C says of each command what happens, and leaves nothing behind that it does not name.
+//
+//test:needs labs
 func TestInterruptOnLab(t *testing.T) {
-	if testing.Short() {
-		t.Skip("it starts a lab: make test-labs")
-	}
+	testenv.SkipIfQuick(t)
 	t.Parallel()
 	b := here(t)
 	b.must(t, "up", "x", "--members", "1", "--heartbeat", "10ms", "--election", "100ms")

@@ -15,6 +15,7 @@ import (
 
 	"github.com/etcdrill/etcdrill/drivers/local"
 	"github.com/etcdrill/etcdrill/drivers/local/tools"
+	"github.com/etcdrill/etcdrill/fixtures/testenv"
 )
 
 func TestMain(m *testing.M) {
@@ -28,6 +29,12 @@ func TestMain(m *testing.M) {
 }
 
 func TestScripts(t *testing.T) { runScripts(t, "testdata/script") }
+
+//test:needs labs
+func TestScriptsOnLabs(t *testing.T) {
+	testenv.SkipIfQuick(t)
+	runScripts(t, "testdata/labs")
+}
 
 //test:needs release
 func TestLabsOfAReleaseAreTakenOver(t *testing.T) {

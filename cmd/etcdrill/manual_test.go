@@ -17,6 +17,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/etcdrill/etcdrill/cmd/etcdrill/internal/root"
+	"github.com/etcdrill/etcdrill/fixtures/testenv"
 )
 
 const manual = "../../docs"
@@ -114,25 +115,47 @@ func TestManualSaysWhyABlockIsNotRun(t *testing.T) {
 	}
 }
 
-// All commands in the manual exist, with their flags. Those that need only this machine work, in the order of their page.
-func TestManualCommands(t *testing.T) {
+func TestManualCommandsExistWithTheirFlags(t *testing.T) {
 	t.Parallel()
 	for _, page := range listPages(t) {
-		text, script := readAll(t, page), ""
-		for _, block := range consoleBlock.FindAllStringSubmatch(text, -1) {
+		for _, block := range consoleBlock.FindAllStringSubmatch(readAll(t, page), -1) {
 			for _, line := range typedLine.FindAllStringSubmatch(block[2], -1) {
-				if words, _ := shlex.Split(strings.ReplaceAll(line[1], "\\\n", "")); len(words) > 1 && words[0] == "etcdrill" {
-					found, rest, err := newCommands(io.Discard).Find(words[1:])
-					if err = cmp.Or(err, found.ParseFlags(rest)); err != nil || !found.HasParent() {
-						t.Errorf("%s: %s: %v", page, line[1], err)
-					}
+				words, _ := shlex.Split(strings.ReplaceAll(line[1], "\\\n", ""))
+				if len(words) < 2 || words[0] != "etcdrill" {
+					continue
 				}
-				if block[1] == "" && filepath.Dir(page) == manual {
-					script += line[1] + "\n"
+				found, rest, err := newCommands(io.Discard).Find(words[1:])
+				if err = cmp.Or(err, found.ParseFlags(rest)); err != nil || !found.HasParent() {
+					t.Errorf("%s: %s: %v", page, line[1], err)
 				}
 			}
 		}
-		if script == "" || testing.Short() {
+	}
+}
+
+// joinRunnable makes a script of a page's commands that need only this machine.
+func joinRunnable(text string) (script string) {
+	for _, block := range consoleBlock.FindAllStringSubmatch(text, -1) {
+		if block[1] != "" {
+			continue
+		}
+		for _, line := range typedLine.FindAllStringSubmatch(block[2], -1) {
+			script += line[1] + "\n"
+		}
+	}
+	return script
+}
+
+// The commands in the manual work, in the order of their page.
+//
+//test:needs labs
+func TestManualCommands(t *testing.T) {
+	testenv.SkipIfQuick(t)
+	t.Parallel()
+	for _, page := range listPages(t) {
+		text := readAll(t, page)
+		script := joinRunnable(text)
+		if script == "" || filepath.Dir(page) != manual {
 			continue
 		}
 		t.Run(filepath.Base(page), func(t *testing.T) {

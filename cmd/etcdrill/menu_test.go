@@ -10,6 +10,7 @@ import (
 	"charm.land/cvt"
 	"github.com/charmbracelet/x/ansi"
 	"github.com/creack/pty"
+	"github.com/etcdrill/etcdrill/fixtures/testenv"
 )
 
 // terminal is a real terminal of 80 × 24 with etcdrill on it.
@@ -89,10 +90,10 @@ func (x *terminal) run(keys, says string) {
 }
 
 // A cluster is set up, broken, healed and removed from the menu alone.
+//
+//test:needs labs
 func TestMenu(t *testing.T) {
-	if testing.Short() {
-		t.Skip("it starts a lab: make test-labs")
-	}
+	testenv.SkipIfQuick(t)
 	t.Parallel()
 	x := openTerminal(t)
 	x.see("no cluster yet", "> Run a drill", "Test a backup", "My cluster is down", "Change a cluster", "Teach", "q quit")

@@ -10,6 +10,7 @@ import (
 
 	"github.com/etcdrill/etcdrill/cmd/etcdrill/internal/drills"
 	"github.com/etcdrill/etcdrill/drivers/local"
+	"github.com/etcdrill/etcdrill/fixtures/testenv"
 	"github.com/etcdrill/etcdrill/lab"
 	"github.com/etcdrill/etcdrill/lab/engine"
 	"github.com/etcdrill/etcdrill/lab/teach"
@@ -23,7 +24,9 @@ type mistake struct {
 	missed  string // This goal is then seen not to hold.
 }
 
+//test:needs labs
 func TestUsualMistakesSolveNoExercise(t *testing.T) {
+	testenv.SkipIfQuick(t)
 	t.Parallel()
 	mistakes := map[string]mistake{
 		"lesson-03": {typed: "do start m2", missed: "three members are healthy"},
@@ -41,7 +44,7 @@ func TestUsualMistakesSolveNoExercise(t *testing.T) {
 			case step.Exercise == nil:
 			case !isKnown:
 				t.Errorf("%s: add the usual mistake of its exercise", lesson.Name)
-			case !testing.Short() && (lesson.Name == "lesson-07" || triesAll()):
+			case lesson.Name == "lesson-07" || triesAll():
 				t.Run(lesson.Name, func(t *testing.T) { usual.try(t, class.Exercise{Lesson: lesson.Name, Step: i + 1}) })
 			}
 		}

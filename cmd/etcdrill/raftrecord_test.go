@@ -14,8 +14,8 @@ import (
 	"go.etcd.io/raft/v3/raftpb"
 	"google.golang.org/protobuf/proto"
 
-	"github.com/etcdrill/etcdrill/cmd/internal/triage"
 	"github.com/etcdrill/etcdrill/drivers/local"
+	"github.com/etcdrill/etcdrill/fixtures/testenv"
 	"github.com/etcdrill/etcdrill/lab"
 	"github.com/etcdrill/etcdrill/lab/drill"
 	"github.com/etcdrill/etcdrill/lab/engine"
@@ -42,13 +42,13 @@ func drawRaftDrill(seed uint64) string {
 }
 
 // ETCDRILL_RAFT_ETCD names another etcd than the embedded one.
+//
+//test:needs labs
 func TestRecordOfRandomFaultsObeysRaft(t *testing.T) {
-	if testing.Short() {
-		t.Skip("it starts a lab: make test-labs")
-	}
+	testenv.SkipIfQuick(t)
 	t.Parallel()
-	seed := chooseSeed()
-	t.Logf("%s=%d", triage.SeedVariable, seed)
+	seed := testenv.Seed()
+	t.Logf("ETCDRILL_SEED=%d", seed)
 	parts := engine.NewParts()
 	d, err := drill.Parse("raft.yaml", []byte(drawRaftDrill(seed)), parts.Catalog, nil)
 	failOn(t, err)

@@ -11,6 +11,7 @@ import (
 
 	"github.com/etcdrill/etcdrill/drivers/local"
 	"github.com/etcdrill/etcdrill/drivers/local/labtest"
+	"github.com/etcdrill/etcdrill/fixtures/testenv"
 	"github.com/etcdrill/etcdrill/lab/base/exit"
 )
 
@@ -69,9 +70,7 @@ func (o *operator) recoverKilled(planSays string, records int, args ...string) s
 
 // sickLab is a local lab with 120 keys, which a test then breaks.
 func sickLab(t *testing.T, flags ...string) *operator {
-	if testing.Short() {
-		t.Skip("it starts a lab: make test-labs")
-	}
+	testenv.SkipIfQuick(t)
 	t.Parallel()
 	o := newOperator(t, "--lab", "sick")
 	t.Cleanup(func() { removeLabs(t, o.home()) })
@@ -112,6 +111,8 @@ func (o *operator) haveKeys(members string) {
 }
 
 // A wrong code changes nothing. The right one rebuilds the member, also after a kill, and the report tells of both runs.
+//
+//test:needs labs
 func TestRecoverDamagedWAL(t *testing.T) {
 	o := sickLab(t)
 	o.run(0, `Nothing to do: lab sick is healthy`, "recover")
@@ -131,6 +132,7 @@ func TestRecoverDamagedWAL(t *testing.T) {
 	}
 }
 
+//test:needs labs
 func TestRecoverDatabasesBehind(t *testing.T) {
 	o := sickLab(t, "--snapshot-count", "50")
 	o.run(0, "", "do", "stop", "m1,m2,m3")
@@ -143,6 +145,8 @@ func TestRecoverDatabasesBehind(t *testing.T) {
 }
 
 // Only a snapshot that is given is restored.
+//
+//test:needs labs
 func TestRecoverWithoutData(t *testing.T) {
 	o := sickLab(t, "--members", "2")
 	o.run(0, "", "snapshot", "save", "--no-boot")
@@ -155,6 +159,8 @@ func TestRecoverWithoutData(t *testing.T) {
 }
 
 // History is compacted away. Live keys are not, and then nothing is changed.
+//
+//test:needs labs
 func TestRecoverFullDatabase(t *testing.T) {
 	o := sickLab(t, "--members", "2", "--quota", "4MiB")
 	o.on("m1", `head -c 300000 /dev/zero | tr '\0' x >value; while etcdctl put hot <value; do :; done`)
@@ -173,6 +179,8 @@ func TestRecoverFullDatabase(t *testing.T) {
 
 // A side that was empty in the plan gets a user, which changes no revision, while the question waits. The backup before
 // the repair must cope with the data of two clusters.
+//
+//test:needs labs
 func TestRecoverCountsTheOtherSideAgain(t *testing.T) {
 	o := sickLab(t)
 	o.run(0, "", "do", "stop", "m1,m2,m3")

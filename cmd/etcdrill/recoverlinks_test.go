@@ -3,6 +3,8 @@ package main
 import "testing"
 
 // The cluster still serves, because the member with the wrong URL connects to the other one.
+//
+//test:needs labs
 func TestRecoverCorrectsAPeerURL(t *testing.T) {
 	o := sickLab(t, "--members", "2")
 	o.run(0, "", "do", "member-update", "--member", "m2", "--url", "wrong")

@@ -18,10 +18,10 @@ import (
 // key and no password, and on the lab's side keys are for their owner alone.
 // The drill moves secrets about and ends with findings and errors in all the
 // places where a careless record would quote them.
+//
+//test:needs labs
 func TestRecordsHoldNoSecrets(t *testing.T) {
-	if testing.Short() {
-		t.Skip("starts etcd")
-	}
+	testenv.SkipIfQuick(t)
 	b := here(t)
 	if program := os.Getenv("ETCDRILL_BINARY"); program != "" {
 		b.binary = program // without the race detector, which makes etcd's password hashing very slow

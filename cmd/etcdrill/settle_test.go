@@ -2,56 +2,49 @@ package main
 
 import (
 	"bytes"
+	"context"
 	"encoding/json"
+	"errors"
 	"fmt"
-	"math/rand/v2"
-	"os"
-	"strconv"
+	"slices"
+	"strings"
 	"testing"
 
-	"github.com/etcdrill/etcdrill/cmd/internal/triage"
+	"github.com/etcdrill/etcdrill/cmd/internal/outcome"
+	"github.com/etcdrill/etcdrill/fixtures/testenv"
 	"github.com/etcdrill/etcdrill/lab"
 )
 
-// chooseSeed returns the seed in ETCDRILL_SEED, which CI keeps when it reruns a test, or a random one.
-func chooseSeed() uint64 {
-	if n, err := strconv.ParseUint(os.Getenv(triage.SeedVariable), 10, 64); err == nil {
-		return n
-	}
-	return rand.Uint64N(1 << 32)
-}
+// raceTries is how often a drill runs at most whose damage depends on a race in etcd. `make verify` chooses no such drill.
+const raceTries = 6
 
-// settle runs a drill until it ends as judge wants it, and fails the test if it doesn't. All runs have the
-// same seed. A missed time limit gets one more run, and damage that depends on a race five. Nothing else gets any.
-func settle(t testing.TB, judge func(*lab.Report) triage.Outcome, run func(seed uint64) *lab.Report) (r *lab.Report, ok bool) {
+// settle runs a drill, and fails the test unless check accepts the report. Only a missed race gets another run.
+func settle(t testing.TB, check func(*lab.Report) error, run func(seed uint64) *lab.Report) (r *lab.Report, ok bool) {
 	t.Helper()
-	left := map[triage.Kind]int{triage.Late: 1, triage.Unlucky: 5}
-	for seed := chooseSeed(); ; {
-		r = run(seed)
-		o := judge(r)
-		if o.Kind == triage.Good {
-			return r, true
+	var err error
+	for range raceTries {
+		r = run(testenv.Seed())
+		err = check(r)
+		if !errors.Is(err, outcome.ErrRaceMissed) {
+			break
 		}
-		o.Why = fmt.Sprintf("%s on %s, seed %d: %s", r.Drill, r.Driver, seed, o.Why)
-		if left[o.Kind] == 0 {
-			t.Error(o)
-			return r, false
-		}
-		left[o.Kind]--
-		t.Attr(triage.RepeatAttribute, unfolded(o.String()))
 	}
+	if err != nil {
+		t.Errorf("%s on %s, seed %d: %v", r.Drill, r.Driver, testenv.Seed(), err)
+	}
+	return r, err == nil
 }
 
 // settle is that for `etcdrill run` with some arguments.
-func (b *backend) settle(t *testing.T, judge func(*lab.Report) triage.Outcome, args ...string) (*lab.Report, bool) {
+func (b *backend) settle(t *testing.T, check func(*lab.Report) error, args ...string) (*lab.Report, bool) {
 	t.Helper()
-	return settle(t, judge, func(seed uint64) *lab.Report {
+	return settle(t, check, func(seed uint64) *lab.Report {
 		var said bytes.Buffer
 		cmd := b.command(append([]string{"run", "-o", "json", "--seed", fmt.Sprint(seed)}, args...)...)
 		cmd.Stderr = &said
 		out, err := cmd.Output()
 		var reports []*lab.Report
-		if jerr := json.Unmarshal(out, &reports); jerr != nil || len(reports) != 1 || triage.FindCrash(said.String()) != "" {
+		if jerr := json.Unmarshal(out, &reports); jerr != nil || len(reports) != 1 || strings.Contains(said.String(), "DATA RACE") {
 			t.Fatalf("%v, %v\n%s", err, jerr, said.String())
 		}
 		return reports[0]
@@ -59,44 +52,31 @@ func (b *backend) settle(t *testing.T, judge func(*lab.Report) triage.Outcome, a
 }
 
 // judgeOrSkip is for drills that a machine may be unable to run.
-func judgeOrSkip(r *lab.Report) triage.Outcome {
+func judgeOrSkip(r *lab.Report) error {
 	if r.Verdict == lab.Skipped {
-		return triage.Outcome{}
+		return nil
 	}
-	return triage.JudgeRun(r)
+	return outcome.Check(r)
 }
 
-// spy counts what settle tells a test.
+// spy notes whether settle fails a test.
 type spy struct {
 	testing.TB
-	errors, repeats int
+	failed bool
 }
 
-func (s *spy) Error(...any)        { s.errors++ }
-func (s *spy) Attr(string, string) { s.repeats++ }
+func (s *spy) Errorf(string, ...any) { s.failed = true }
 
-func TestSettle(t *testing.T) {
-	const good, late, unlucky, wrong = triage.Good, triage.Late, triage.Unlucky, triage.Wrong
-	for _, c := range []struct {
-		runs []triage.Kind
-		ok   bool
-	}{
-		{[]triage.Kind{good}, true},
-		{[]triage.Kind{wrong}, false},
-		{[]triage.Kind{late, good}, true},
-		{[]triage.Kind{late, wrong}, false},
-		{[]triage.Kind{late, late}, false},
-		{[]triage.Kind{unlucky, late, unlucky, good}, true},
-		{[]triage.Kind{unlucky, unlucky, unlucky, unlucky, unlucky, unlucky}, false},
-	} {
-		s, seeds, n := &spy{TB: t}, map[uint64]bool{}, 0
-		_, ok := settle(s, func(*lab.Report) triage.Outcome { return triage.Outcome{Kind: c.runs[n-1]} }, func(seed uint64) *lab.Report {
-			seeds[seed] = true
+func TestOnlyAMissedRaceRunsAgain(t *testing.T) {
+	late, missed := context.DeadlineExceeded, outcome.ErrRaceMissed
+	for _, runs := range [][]error{{nil}, {late}, {missed, missed, nil}, {missed, late}, slices.Repeat([]error{missed}, raceTries)} {
+		s, n := &spy{TB: t}, 0
+		_, ok := settle(s, func(*lab.Report) error { return runs[n-1] }, func(uint64) *lab.Report {
 			n++
 			return &lab.Report{}
 		})
-		if ok != c.ok || (s.errors == 0) != c.ok || n != len(c.runs) || s.repeats != n-1 || len(seeds) != 1 {
-			t.Errorf("%v: ok %v after %d runs with %d seeds, %d errors, %d repeats", c.runs, ok, n, len(seeds), s.errors, s.repeats)
+		if want := runs[len(runs)-1] == nil; ok != want || s.failed == want || n != len(runs) {
+			t.Errorf("%v: ok %v after %d runs, and the test has failed: %v", runs, ok, n, s.failed)
 		}
 	}
 }

@@ -6,14 +6,16 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/etcdrill/etcdrill/fixtures/testenv"
 )
 
 // A save that is killed, with any part of the file there, leaves no snapshot
 // under any name, and what it leaves the next one deletes.
+//
+//test:needs labs
 func TestSnapshotSaveKilled(t *testing.T) {
-	if testing.Short() {
-		t.Skip("it starts a lab: make test-labs")
-	}
+	testenv.SkipIfQuick(t)
 	t.Parallel()
 	b := here(t)
 	b.must(t, "up", "save", "--members", "1")

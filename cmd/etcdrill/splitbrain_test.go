@@ -4,6 +4,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/etcdrill/etcdrill/fixtures/testenv"
 	"github.com/etcdrill/etcdrill/lab/base/exit"
 	"github.com/etcdrill/etcdrill/lab/recovery/incident"
 )
@@ -98,11 +99,11 @@ func TestSplitBrainOnReleases(t *testing.T) {
 }
 
 // Clients go on writing between the advice and its commands. If a member falls behind then, their writes are still kept.
+//
+//test:needs labs
 func TestSplitBrainKeepsLateWrites(t *testing.T) {
 	t.Parallel()
-	if testing.Short() {
-		t.Skip("it starts four members")
-	}
+	testenv.SkipIfQuick(t)
 	b := admit(t, "", 4)
 	b.on("m4", "etcdctl snapshot save s.db")
 	b.must("do", "stop", "m4")

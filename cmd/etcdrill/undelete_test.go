@@ -21,10 +21,10 @@ import (
 )
 
 // On somebody's cluster, with authentication, only the code of the plan confirms.
+//
+//test:needs labs
 func TestUndeleteThroughEndpoints(t *testing.T) {
-	if testing.Short() {
-		t.Skip("starts etcd")
-	}
+	testenv.SkipIfQuick(t)
 	isolateEtcdctl(t)
 	c := startHidden(t)
 	c.open()

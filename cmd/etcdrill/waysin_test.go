@@ -11,6 +11,7 @@ import (
 
 	"github.com/google/shlex"
 
+	"github.com/etcdrill/etcdrill/fixtures/testenv"
 	"github.com/etcdrill/etcdrill/lab/base/exit"
 )
 
@@ -82,10 +83,9 @@ func (w wayIn) tryAll(t *testing.T) {
 	expectGood("restore")
 }
 
+//test:needs labs
 func TestEveryCommandOnLabs(t *testing.T) {
-	if testing.Short() {
-		t.Skip("starts etcd")
-	}
+	testenv.SkipIfQuick(t)
 	t.Parallel()
 	for _, access := range []string{"plain", "tls", "login"} {
 		t.Run(access, func(t *testing.T) {

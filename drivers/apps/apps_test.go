@@ -21,6 +21,7 @@ import (
 
 	"github.com/etcdrill/etcdrill/drivers/apps"
 	"github.com/etcdrill/etcdrill/drivers/local/labtest"
+	"github.com/etcdrill/etcdrill/fixtures/testenv"
 	"github.com/etcdrill/etcdrill/lab"
 	"github.com/etcdrill/etcdrill/lab/base/pki"
 	"github.com/etcdrill/etcdrill/lab/kube"
@@ -62,9 +63,7 @@ func start(t *testing.T, l *labtest.Lab, specs map[string]lab.AppSpec) *bench {
 }
 
 func up(t *testing.T, change func(*lab.Spec)) *labtest.Lab {
-	if testing.Short() {
-		t.Skip("starts a lab")
-	}
+	testenv.SkipIfQuick(t)
 	t.Parallel()
 	return labtest.Up(t, 1, 0, change)
 }
@@ -133,6 +132,7 @@ func (b *bench) isCutOff(cli *clientv3.Client) {
 	}
 }
 
+//test:needs labs
 func TestFaultsHitOneClient(t *testing.T) {
 	b := start(t, up(t, nil), nil)
 	web, other := b.connect("web", false), b.connect("other", true)
@@ -172,6 +172,7 @@ func TestFaultsHitOneClient(t *testing.T) {
 	b.try(&clientfault.Rewind{By: 100, Write: clientfault.Write{Key: "color", Value: "red"}}, func() { b.Has(t, "color", "green") })
 }
 
+//test:needs labs
 func TestGatewayAndLogin(t *testing.T) {
 	b := start(t, up(t, nil), map[string]lab.AppSpec{"web": {Command: []string{"sleep", "600"}, Plain: true, Login: true}})
 	env, err := b.Apps.Connect("web", true)
@@ -206,6 +207,7 @@ func TestGatewayAndLogin(t *testing.T) {
 	}
 }
 
+//test:needs labs
 func TestAPlainClientIsNeverRoot(t *testing.T) {
 	b := start(t, up(t, nil), nil)
 	web := b.connect("web", true)
@@ -230,6 +232,7 @@ func TestAPlainClientIsNeverRoot(t *testing.T) {
 	b.must(logIn())
 }
 
+//test:needs labs
 func TestBypassIsAnError(t *testing.T) {
 	l := up(t, func(s *lab.Spec) { s.TLS = "off" })
 	b := start(t, l, map[string]lab.AppSpec{
@@ -257,6 +260,7 @@ func TestBypassIsAnError(t *testing.T) {
 	}
 }
 
+//test:needs labs
 func TestProcesses(t *testing.T) {
 	pids := filepath.Join(t.TempDir(), "pids")
 	b := start(t, up(t, nil), map[string]lab.AppSpec{

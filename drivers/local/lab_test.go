@@ -31,9 +31,7 @@ func limit(t *testing.T) context.Context { return testenv.Within(t, time.Minute)
 
 func up(t *testing.T, o local.Options, id string, s lab.Spec) (*local.Driver, *lab.Cluster) {
 	t.Helper()
-	if testing.Short() {
-		t.Skip("starts etcd")
-	}
+	testenv.SkipIfQuick(t)
 	d := local.New(o)
 	t.Cleanup(func() {
 		if err := d.Down(context.WithoutCancel(t.Context()), id); err != nil {
@@ -56,6 +54,8 @@ func writes(t *testing.T, c *lab.Cluster) {
 
 // The lab goes on when the executable it was made with is gone, as it is after
 // `go run`, and lives under a root whose name is too long for a socket.
+//
+//test:needs labs
 func TestExecutableGone(t *testing.T) {
 	self, err := os.Executable()
 	if err != nil {
@@ -85,6 +85,8 @@ func TestExecutableGone(t *testing.T) {
 
 // Other binaries come from a directory; here they are the same ones by another
 // way. With TLS off, so that this way is walked too.
+//
+//test:needs labs
 func TestOtherBinaries(t *testing.T) {
 	_, first := up(t, local.Options{}, "first", spec(1))
 	s := spec(2)
@@ -126,6 +128,8 @@ func TestOtherBinaries(t *testing.T) {
 
 // Another program took the port while the member was down: the member ends, and its log
 // says why. Then the supervisor is killed, and everything ends with it.
+//
+//test:needs labs
 func TestPortTakenAndSupervisorKilled(t *testing.T) {
 	d, c := up(t, local.Options{}, "taken", spec(1))
 	ctx := limit(t)
@@ -206,6 +210,8 @@ func labelled(t *testing.T, dir string) map[int]string {
 
 // The whole network of the lab rests on this: a member has no connection that
 // does not lead to its own SOCKS listener, or come in at its own ports.
+//
+//test:needs labs
 func TestPeersGoThroughTheLab(t *testing.T) {
 	_, c := up(t, local.Options{}, "peers", spec(3))
 	writes(t, c)

@@ -7,6 +7,7 @@ import (
 	"github.com/etcdrill/etcdrill/drivers/drivertest"
 	"github.com/etcdrill/etcdrill/drivers/local"
 	"github.com/etcdrill/etcdrill/drivers/local/tools"
+	"github.com/etcdrill/etcdrill/fixtures/testenv"
 	"github.com/etcdrill/etcdrill/lab"
 )
 
@@ -19,9 +20,8 @@ func TestMain(m *testing.M) {
 	os.Exit(drivertest.Main(m, newDriver))
 }
 
+//test:needs labs
 func TestDriver(t *testing.T) {
-	if testing.Short() {
-		t.Skip("starts etcd")
-	}
+	testenv.SkipIfQuick(t)
 	drivertest.Run(t, newDriver)
 }

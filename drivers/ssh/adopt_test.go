@@ -54,9 +54,7 @@ esac`)
 
 func newTheirs(t *testing.T, members int, pki *pki.PKI) *theirs {
 	t.Helper()
-	if testing.Short() {
-		t.Skip("it starts etcd: make test-labs")
-	}
+	testenv.SkipIfQuick(t)
 	s := newSite(t, make([]string, members)...)
 	c := &theirs{s: s}
 	exe, err := os.Executable()
@@ -143,6 +141,8 @@ func adopt(t *testing.T, d *Driver, id string, spec lab.Spec) *lab.Cluster {
 
 // TestAdoptReadOnly: a cluster is found whole, however its members are configured,
 // and nothing is written anywhere but on this machine.
+//
+//test:needs labs
 func TestAdoptReadOnly(t *testing.T) {
 	s := newTheirs(t, 3, newPKI(t))
 	d := s.s.driver()
@@ -208,6 +208,8 @@ func TestAdoptReadOnly(t *testing.T) {
 
 // TestAdoptRefusals: what is no whole cluster is not adopted, what is not
 // marked is not broken, and nothing is left of the attempt.
+//
+//test:needs labs
 func TestAdoptRefusals(t *testing.T) {
 	pki := newPKI(t)
 	s := newTheirs(t, 2, pki)
@@ -249,6 +251,8 @@ func TestAdoptRefusals(t *testing.T) {
 
 // TestAdoptWithoutQuorum: members that do not run are adopted with what their hosts have of them, also after
 // they have lost their data.
+//
+//test:needs labs
 func TestAdoptWithoutQuorum(t *testing.T) {
 	s := newTheirs(t, 3, newPKI(t))
 	d := s.s.driver()

@@ -76,9 +76,7 @@ func mark(t *testing.T) {
 // needThisMachine is for tests whose hosts are this machine. The driver writes to its /etc and /run, which no quick test may.
 func needThisMachine(t *testing.T) {
 	t.Helper()
-	if testing.Short() {
-		t.Skip("it writes outside its temporary directory: make test-labs")
-	}
+	testenv.SkipIfQuick(t)
 	if os.Getuid() != 0 {
 		lacking(t, "root", "hosts are used with root rights")
 	}
@@ -121,6 +119,8 @@ func (s *site) refuse(name string, d *Driver, id string, spec lab.Spec, says str
 }
 
 // TestUpRefusals: what cannot be says which host and why, and touches nothing.
+//
+//test:needs labs
 func TestUpRefusals(t *testing.T) {
 	s := newSite(t, "", "", "")
 	d := s.driver()
@@ -161,6 +161,7 @@ func TestUpRefusals(t *testing.T) {
 	cmd.Wait()
 }
 
+//test:needs labs
 func TestAddresses(t *testing.T) {
 	ctx := limit(t)
 	for _, c := range []struct {
@@ -190,6 +191,8 @@ func TestAddresses(t *testing.T) {
 
 // The lab of another user is listed as owned. A user with a lab of the same name does not
 // take it down.
+//
+//test:needs labs
 func TestOtherPeoplesLabs(t *testing.T) {
 	mark(t)
 	s := newSite(t, "", "")
@@ -237,6 +240,8 @@ func TestOtherPeoplesLabs(t *testing.T) {
 
 // TestDownByRecord needs neither the inventory nor the process that made the
 // lab, and fails as long as a host cannot be asked.
+//
+//test:needs labs
 func TestDownByRecord(t *testing.T) {
 	s := newSite(t, "", "")
 	d := s.driver()
@@ -284,6 +289,7 @@ func TestDownByRecord(t *testing.T) {
 	}
 }
 
+//test:needs labs
 func TestLeftNamesTheHostThatIsDown(t *testing.T) {
 	s := newSite(t, "", "")
 	must(t, os.MkdirAll(filepath.Join(s.prefix, "x"), 0o700))
@@ -294,6 +300,7 @@ func TestLeftNamesTheHostThatIsDown(t *testing.T) {
 	}
 }
 
+//test:needs labs
 func TestCaps(t *testing.T) {
 	ctx := limit(t)
 	for c, why := range New(Options{Root: t.TempDir()}).Capabilities(ctx) {
@@ -317,6 +324,7 @@ func TestCaps(t *testing.T) {
 	}
 }
 
+//test:needs labs
 func TestHosts(t *testing.T) {
 	s := newSite(t, "", "")
 	d := s.driver()
@@ -337,6 +345,8 @@ func TestHosts(t *testing.T) {
 
 // TestClaim: of several labs with one name that are made on a host at the same
 // time, one gets it, and nothing is left of the others.
+//
+//test:needs labs
 func TestClaim(t *testing.T) {
 	s := newSite(t, "", "")
 	ctx := limit(t)
@@ -380,6 +390,8 @@ func TestClaim(t *testing.T) {
 
 // TestLostRace: a lab that comes too late on one host leaves nothing on the others,
 // and changes nothing on that one.
+//
+//test:needs labs
 func TestLostRace(t *testing.T) {
 	s := newSite(t, "", "")
 	d := s.driver()
@@ -406,6 +418,7 @@ func TestLostRace(t *testing.T) {
 	}
 }
 
+//test:needs labs
 func TestWarnings(t *testing.T) {
 	s := newSite(t, "", "")
 	d := s.driver()

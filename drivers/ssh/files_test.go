@@ -101,7 +101,7 @@ func TestPartialFiles(t *testing.T) {
 
 // TestDiskFull: a host without room for a file says so, and keeps the old one.
 //
-//test:needs ssh:all
+//test:needs labs ssh:all
 func TestDiskFull(t *testing.T) {
 	eachWay(t, testDiskFull)
 }

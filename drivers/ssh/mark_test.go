@@ -10,6 +10,7 @@ import (
 	"github.com/etcdrill/etcdrill/lab"
 )
 
+//test:needs labs
 func TestMark(t *testing.T) {
 	mark(t)
 	must(t, os.Remove(MarkFile))

@@ -44,6 +44,7 @@ func seeded(t *testing.T, m *lab.Node) bool {
 	return false
 }
 
+//test:needs labs
 func TestLife(t *testing.T) {
 	t.Parallel()
 	l := labtest.Up(t, 3, 1, nil)
@@ -175,6 +176,7 @@ func TestLife(t *testing.T) {
 	<-watched
 }
 
+//test:needs labs
 func TestWithoutTLS(t *testing.T) {
 	t.Parallel()
 	l := labtest.Up(t, 1, 0, func(s *lab.Spec) { s.TLS = "off" })
@@ -191,7 +193,9 @@ func TestWithoutTLS(t *testing.T) {
 	}
 }
 
+//test:needs labs
 func TestDoesNotStart(t *testing.T) {
+	testenv.SkipIfQuick(t)
 	t.Parallel()
 	var spec lab.Spec
 	drill.Defaults(&spec)

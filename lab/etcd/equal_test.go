@@ -10,6 +10,7 @@ import (
 	"sync"
 	"sync/atomic"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
@@ -238,15 +239,16 @@ func TestHashesNotComparable(t *testing.T) {
 		"a compaction may still remove old ones":  {{removes: "much"}, {removes: "little"}, {removes: "much"}},
 	} {
 		t.Run(says, func(t *testing.T) {
-			t.Parallel()
-			c, _ := cluster(t, members...)
-			ctx, cancel := context.WithTimeout(t.Context(), 5*time.Second) // enough for one try on a busy machine
-			defer cancel()
-			hashes, err := etcd.Hashes(ctx, c, c.Nodes...)
-			var f *lab.Failure
-			if !errors.Is(err, etcd.ErrNotComparable) || errors.As(err, &f) || hashes != nil || !strings.Contains(err.Error(), says) {
-				t.Errorf("%v, %v", hashes, err)
-			}
+			synctest.Test(t, func(t *testing.T) {
+				c, _ := cluster(t, members...)
+				ctx, cancel := context.WithTimeout(t.Context(), 5*time.Second)
+				defer cancel()
+				hashes, err := etcd.Hashes(ctx, c, c.Nodes...)
+				var f *lab.Failure
+				if !errors.Is(err, etcd.ErrNotComparable) || errors.As(err, &f) || hashes != nil || !strings.Contains(err.Error(), says) {
+					t.Errorf("%v, %v", hashes, err)
+				}
+			})
 		})
 	}
 }

@@ -34,11 +34,9 @@ func (f founder) PrepareJoin(ctx context.Context, cluster, member uint64) error 
 	return settings.Reconfigure(ctx, f.node, func(s *settings.Settings) { s.Set("initial-cluster-state", "new") })
 }
 
-//test:needs old-etcds
+//test:needs labs old-etcds
 func TestMemberJoinsByItsWALAlone(t *testing.T) {
-	if testing.Short() {
-		t.Skip("it needs labs")
-	}
+	testenv.SkipIfQuick(t)
 	for _, release := range append(strings.Fields(os.Getenv("ETCDRILL_OLD_ETCDS")), "") {
 		for source, snapshotCount := range map[string]int{"log": 0, "snapshot": 5} {
 			t.Run(path.Base(release)+" from the leader's "+source, func(t *testing.T) {

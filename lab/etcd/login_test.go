@@ -17,6 +17,8 @@ import (
 )
 
 // A cluster that asks for passwords is used like any other one, and a wrong password is named.
+//
+//test:needs labs
 func TestLogin(t *testing.T) {
 	t.Parallel()
 	l := labtest.Up(t, 1, 0, func(s *lab.Spec) {
@@ -117,9 +119,7 @@ func TestLogin(t *testing.T) {
 // upWithPassword starts a lab whose root has the password "right".
 func upWithPassword(t *testing.T, members int) *labtest.Lab {
 	t.Helper()
-	if testing.Short() {
-		t.Skip("starts etcd")
-	}
+	testenv.SkipIfQuick(t)
 	l := labtest.Up(t, members, 0, func(s *lab.Spec) {
 		s.TLS = "off"
 		s.Flags = map[string]string{"bcrypt-cost": "4"}
@@ -128,6 +128,7 @@ func upWithPassword(t *testing.T, members int) *labtest.Lab {
 	return l
 }
 
+//test:needs labs
 func TestOnlyAWrongPasswordIsCalledRefused(t *testing.T) {
 	t.Parallel()
 	l := upWithPassword(t, 1)
@@ -141,6 +142,7 @@ func TestOnlyAWrongPasswordIsCalledRefused(t *testing.T) {
 	}
 }
 
+//test:needs labs
 func TestAQuorumIsSeenWithoutALogin(t *testing.T) {
 	t.Parallel()
 	l := upWithPassword(t, 2)

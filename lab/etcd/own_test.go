@@ -15,11 +15,11 @@ import (
 )
 
 // Members that come back while it is asked for do not keep it from being done.
+//
+//test:needs labs
 func TestRemoveOwnWaitsForAQuorum(t *testing.T) {
 	t.Parallel()
-	if testing.Short() {
-		t.Skip("starts etcd")
-	}
+	testenv.SkipIfQuick(t)
 	l := labtest.Up(t, 3, 0, nil)
 	c := l.Cluster
 	l.Put(t, lab.OwnPrefix+"left", "x")
@@ -51,11 +51,11 @@ func TestRemoveOwnWaitsForAQuorum(t *testing.T) {
 
 // A member that was paused may get a write after its client has gone. It is not
 // applied once the keys were removed.
+//
+//test:needs labs
 func TestRemoveOwnEndsLateWrites(t *testing.T) {
 	t.Parallel()
-	if testing.Short() {
-		t.Skip("starts etcd")
-	}
+	testenv.SkipIfQuick(t)
 	l := labtest.Up(t, 3, 0, nil)
 	c := l.Cluster
 	ctx := testenv.Within(t, 20*time.Second)

@@ -110,6 +110,7 @@ func TestPagingCost(t *testing.T) {
 	}
 }
 
+//test:needs labs
 func TestReadingAllKeysIsLinear(t *testing.T) {
 	t.Parallel()
 	const size = 40_000

@@ -12,6 +12,8 @@ import (
 )
 
 // The members are those of two clusters, so that they can have different values at the same revision.
+//
+//test:needs labs
 func TestMembersWithTightMemoryAreComparedByTheirKeys(t *testing.T) {
 	t.Parallel()
 	plain := func(s *lab.Spec) { s.TLS = "off" }

@@ -3,10 +3,8 @@ package kube
 import (
 	"fmt"
 	"math/rand/v2"
-	"os"
 	"reflect"
 	"slices"
-	"strconv"
 	"testing"
 	"time"
 
@@ -54,7 +52,7 @@ func TestParseStoredObjects(t *testing.T) {
 
 // Damage never makes a parser panic, and a truncated object never gets another UID.
 func TestParseDamagedObjects(t *testing.T) {
-	seed, _ := strconv.ParseUint(os.Getenv("ETCDRILL_SEED"), 10, 64)
+	seed := testenv.Seed()
 	r := rand.New(rand.NewPCG(seed, 1))
 	for _, name := range []string{"service", "pod", "volume", "lease"} {
 		whole := stored(t, name)

@@ -33,9 +33,7 @@ func up(t *testing.T, members, spares int) *bench {
 
 func upWith(t *testing.T, members, spares int, change func(*lab.Spec)) *bench {
 	t.Helper()
-	if testing.Short() {
-		t.Skip("starts etcd")
-	}
+	testenv.SkipIfQuick(t)
 	return &bench{Lab: labtest.Up(t, members, spares, change), t: t}
 }
 

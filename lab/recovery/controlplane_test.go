@@ -17,6 +17,8 @@ import (
 )
 
 // Nearly every tutorial calls its encryption key key1, so the name says nothing.
+//
+//test:needs labs
 func TestRestoreComparesEncryptionKeys(t *testing.T) {
 	t.Parallel()
 	b := up(t, 1, 0)

@@ -16,6 +16,7 @@ func (absentHost) Run(context.Context, lab.Cmd) (lab.Output, error) {
 	return lab.Output{}, lab.ErrNoHost
 }
 
+//test:needs labs
 func TestADiscardWithoutDataAsksNothingAndNamesWhatItCannotSearch(t *testing.T) {
 	t.Parallel()
 	b := up(t, 1, 1)

@@ -36,7 +36,7 @@ func TestOperationsSurviveFailingHosts(t *testing.T) {
 	if every == 0 {
 		t.Skip("make test-faults runs it; it takes minutes")
 	}
-	seed, _ := strconv.ParseUint(os.Getenv("ETCDRILL_SEED"), 10, 64)
+	seed := testenv.Seed()
 	for _, k := range recovery.Operations() {
 		for _, c := range faultCases()[k.Name] {
 			parts := max(1, c.parts)
@@ -103,7 +103,7 @@ func (f *faultyLab) explore(runs *int) (more bool) {
 
 func (f *faultyLab) fail(format string, args ...any) {
 	f.t.Helper()
-	f.t.Logf("seed %d:\n%s", f.points.seed, strings.Join(f.story, "\n")) // apart, because its timeouts are no reason for a rerun
+	f.t.Logf("seed %d:\n%s", f.points.seed, strings.Join(f.story, "\n"))
 	f.t.Fatalf(format, args...)
 }
 

@@ -21,6 +21,8 @@ import (
 )
 
 // Live keys fill the quota, so compaction frees next to nothing.
+//
+//test:needs labs
 func TestFreeSpaceFullOfLiveKeys(t *testing.T) {
 	t.Parallel()
 	b := upWith(t, 1, 0, func(s *lab.Spec) { s.Quota, s.Flags = 4<<20, map[string]string{"bcrypt-cost": "4"} })

@@ -12,6 +12,8 @@ import (
 )
 
 // A new member applies the writes that once filled the cluster. It must not stop all writes again.
+//
+//test:needs labs
 func TestGrowAfterFull(t *testing.T) {
 	t.Parallel()
 	b := upWith(t, 1, 1, func(s *lab.Spec) {

@@ -46,6 +46,7 @@ func (b *bench) planQuorum() (gate.Plan, error) {
 	return change.Plan(b.t.Context(), b.Env)
 }
 
+//test:needs labs
 func TestMemberOnDeletedFilesIsSavedAndNeverStopped(t *testing.T) {
 	testenv.NeedsLinux(t, "only that shows the open files of a process")
 	t.Parallel()
@@ -73,6 +74,7 @@ func TestMemberOnDeletedFilesIsSavedAndNeverStopped(t *testing.T) {
 	b.Has(t, "newer", "1")
 }
 
+//test:needs labs
 func TestFailedReadIsNeverAnotherAnswer(t *testing.T) {
 	t.Parallel()
 	b := up(t, 1, 0)
@@ -113,6 +115,7 @@ func TestFailedReadIsNeverAnotherAnswer(t *testing.T) {
 	}
 }
 
+//test:needs labs
 func TestRebuildIsRefusedBeforeTheQuestion(t *testing.T) {
 	t.Parallel()
 	for refusal, prepare := range map[string]func(*bench){
@@ -141,6 +144,7 @@ func TestRebuildIsRefusedBeforeTheQuestion(t *testing.T) {
 	}
 }
 
+//test:needs labs
 func TestRebuildFromAlarmedMemberNeedsConsentToLoss(t *testing.T) {
 	t.Parallel()
 	b := up(t, 2, 0)

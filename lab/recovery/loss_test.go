@@ -40,6 +40,7 @@ func (b *bench) recoverQuorum(member string, o operation.Options) error {
 	return operation.Run(b.t.Context(), b.Env, "recover-quorum", &quorum.RecoverQuorum{Member: lab.Selector{Text: member}}, o)
 }
 
+//test:needs labs
 func TestRollbackKeepsWritesOfRestoredCluster(t *testing.T) {
 	t.Parallel()
 	b := up(t, 1, 0)
@@ -76,6 +77,7 @@ func TestRollbackKeepsWritesOfRestoredCluster(t *testing.T) {
 	}
 }
 
+//test:needs labs
 func TestRollbackEndsBesideAMemberThatHasMadeData(t *testing.T) {
 	t.Parallel()
 	b := up(t, 3, 0)
@@ -103,6 +105,7 @@ func TestRollbackEndsBesideAMemberThatHasMadeData(t *testing.T) {
 	}
 }
 
+//test:needs labs
 func TestDiscardNamesWritesThatRestoreGaveUp(t *testing.T) {
 	t.Parallel()
 	b := up(t, 1, 0)
@@ -122,6 +125,7 @@ func TestDiscardNamesWritesThatRestoreGaveUp(t *testing.T) {
 	}
 }
 
+//test:needs labs
 func TestRestoreEndsWithoutItsStore(t *testing.T) {
 	t.Parallel()
 	b := up(t, 1, 0)
@@ -145,6 +149,7 @@ func TestRestoreEndsWithoutItsStore(t *testing.T) {
 	}
 }
 
+//test:needs labs
 func TestRecoverQuorumNamesBrokenLinks(t *testing.T) {
 	t.Parallel()
 	b := up(t, 2, 0)
@@ -164,6 +169,7 @@ func (silent) State(context.Context) (lab.ServiceState, error) {
 	return lab.ServiceState{}, errors.New("no answer")
 }
 
+//test:needs labs
 func TestRecoverQuorumKeepsToItsPlan(t *testing.T) {
 	t.Parallel()
 	b := up(t, 2, 0)
@@ -208,6 +214,8 @@ func TestRecoverQuorumKeepsToItsPlan(t *testing.T) {
 }
 
 // A restore without `force` gives up nothing, so it is refused if the last member has more than the snapshot.
+//
+//test:needs labs
 func TestLeasesUsersAndRolesCountAsWrites(t *testing.T) {
 	b := up(t, 2, 0)
 	b.Put(t, "color", "blue")

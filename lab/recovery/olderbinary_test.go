@@ -11,6 +11,7 @@ import (
 	"github.com/etcdrill/etcdrill/lab/recovery/members"
 )
 
+//test:needs labs
 func TestMemberStaysIfItsEtcdCouldNotJoinAgain(t *testing.T) {
 	t.Parallel()
 	b := up(t, 3, 0)

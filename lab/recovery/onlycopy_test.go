@@ -19,6 +19,8 @@ import (
 
 // Two disks are replaced by older images, and only the third member has a write. No operation
 // gives up its data without a question, and no question is asked while nothing would be lost.
+//
+//test:needs labs
 func TestOnlyCopy(t *testing.T) {
 	t.Parallel()
 	b := up(t, 3, 1)

@@ -20,6 +20,8 @@ func (b *bench) grow(to int) error {
 
 // A member that is listed at localhost, as `etcdutl snapshot restore` does by default, gets a URL that
 // a new member can use. And a node never joins with the data of a removed member.
+//
+//test:needs labs
 func TestGrowFromLocalhost(t *testing.T) {
 	t.Parallel()
 	noWait := func(s *lab.Spec) { s.Flags = map[string]string{"strict-reconfig-check": "false"} }
@@ -71,6 +73,8 @@ func TestGrowFromLocalhost(t *testing.T) {
 }
 
 // A member that listens only on loopback can't have peers.
+//
+//test:needs labs
 func TestGrowFromLoopback(t *testing.T) {
 	t.Parallel()
 	b := upWith(t, 1, 1, func(s *lab.Spec) { s.Peers = "loopback" })

@@ -3,8 +3,6 @@ package recovery_test
 import (
 	"context"
 	"fmt"
-	"os"
-	"strconv"
 	"sync"
 	"testing"
 
@@ -38,10 +36,10 @@ func (h *recordingHost) Run(ctx context.Context, c lab.Cmd) (lab.Output, error) 
 }
 
 // The power is cut after each step. Then the restore is resumed, or rolled back .
+//
+//test:needs labs
 func TestRestoreSurvivesPowerCuts(t *testing.T) {
-	if testing.Short() {
-		t.Skip("it starts labs: make test-labs")
-	}
+	testenv.SkipIfQuick(t)
 	t.Parallel()
 	const steps = 6 // up to the start of the members
 	for step := 1; step <= steps; step++ {
@@ -77,7 +75,7 @@ func cutRestore(t *testing.T, step int, end string) {
 	if ran || !disk.IsRecorded() {
 		disk = powercut.OfMember(host.Dir(), m.Etcd.DataDir, "")
 	}
-	seed, _ := strconv.ParseUint(os.Getenv("ETCDRILL_SEED"), 10, 64)
+	seed := testenv.Seed()
 	losses, err := disk.Cut(seed + uint64(step))
 	testenv.Must(t, err)
 	t.Logf("the cut lost %q", losses)

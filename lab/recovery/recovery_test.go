@@ -28,6 +28,7 @@ import (
 	"github.com/etcdrill/etcdrill/lab/recovery/restore"
 )
 
+//test:needs labs
 func TestRestore(t *testing.T) {
 	t.Parallel()
 	b := up(t, 3, 1)
@@ -115,6 +116,8 @@ func TestRestore(t *testing.T) {
 }
 
 // Two of three are lost; what the third knows is saved. Then a majority is only down.
+//
+//test:needs labs
 func TestRecoverQuorum(t *testing.T) {
 	t.Parallel()
 	b := up(t, 3, 0)
@@ -174,6 +177,8 @@ func (h troubled) Run(ctx context.Context, c lab.Cmd) (lab.Output, error) {
 
 // The second of three hosts is full, or away in the middle: all three are
 // back on the old data, and it serves under the old id.
+//
+//test:needs labs
 func TestRestoreHalfFails(t *testing.T) {
 	t.Parallel()
 	b := up(t, 3, 0)
@@ -224,6 +229,8 @@ func TestRestoreHalfFails(t *testing.T) {
 
 // A copy of a database file is refused, unless it is said what it is; a
 // snapshot is no such copy, and neither is one whose pages make no sense.
+//
+//test:needs labs
 func TestRestoreCopy(t *testing.T) {
 	t.Parallel()
 	b := up(t, 1, 0)
@@ -253,6 +260,8 @@ func TestRestoreCopy(t *testing.T) {
 
 // On a slow machine a look takes long, and one that is cut short sees nobody:
 // that makes nobody dead.
+//
+//test:needs labs
 func TestSlowLooks(t *testing.T) {
 	t.Parallel()
 	b := up(t, 3, 1)
@@ -281,6 +290,8 @@ func TestSlowLooks(t *testing.T) {
 }
 
 // A store without any record has no revision that etcdutl could count from.
+//
+//test:needs labs
 func TestRestoreEmptyStore(t *testing.T) {
 	t.Parallel()
 	b := up(t, 1, 0)
@@ -293,6 +304,8 @@ func TestRestoreEmptyStore(t *testing.T) {
 }
 
 // An encrypted snapshot of a store needs its key, also when another process resumes.
+//
+//test:needs labs
 func TestRestoreEncrypted(t *testing.T) {
 	t.Parallel()
 	b := up(t, 1, 0)

@@ -27,6 +27,8 @@ import (
 
 // The snapshot of a full cluster has its NOSPACE alarm. The restored cluster accepts writes all the
 // same, unless the keys alone fill the quota: then the restore is refused before anything stops.
+//
+//test:needs labs
 func TestRestoreFullCluster(t *testing.T) {
 	t.Parallel()
 	b := upWith(t, 1, 0, func(s *lab.Spec) { s.Quota = 4 << 20 })
@@ -88,6 +90,8 @@ func (b *bench) resumeOlder(op *restore.Restore) {
 }
 
 // If a member still has writes that the snapshot lacks, they are not lost without a word.
+//
+//test:needs labs
 func TestRestoreBesideSurvivor(t *testing.T) {
 	t.Parallel()
 	b := up(t, 3, 0)
@@ -119,6 +123,8 @@ func TestRestoreBesideSurvivor(t *testing.T) {
 }
 
 // A snapshot brings its own passwords. That is said before anything stops.
+//
+//test:needs labs
 func TestRestoreOtherPasswords(t *testing.T) {
 	t.Parallel()
 	b := upWith(t, 1, 0, func(s *lab.Spec) { s.TLS = "off" })
@@ -156,6 +162,8 @@ func TestRestoreOtherPasswords(t *testing.T) {
 }
 
 // A member that was removed has data and settings, and does not vote again.
+//
+//test:needs labs
 func TestRestoreWithoutRemoved(t *testing.T) {
 	t.Parallel()
 	b := up(t, 3, 0)

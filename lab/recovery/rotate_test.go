@@ -40,6 +40,7 @@ func (b *bench) shown() string {
 	return by
 }
 
+//test:needs labs
 func TestRotate(t *testing.T) {
 	b := up(t, 1, 1)
 	b.Put(t, "kept", "1")

@@ -46,6 +46,8 @@ func (b *bench) left(patterns ...string) string {
 }
 
 // The data and the configuration of a member that left are kept until they are discarded.
+//
+//test:needs labs
 func TestDiscard(t *testing.T) {
 	t.Parallel()
 	b := up(t, 1, 1)
@@ -70,6 +72,8 @@ func TestDiscard(t *testing.T) {
 }
 
 // Nested temporary directories make the path long, as a user's home and the name of a drill may do.
+//
+//test:needs labs
 func TestSwitchBySnapshotOnHostsWhoseDirectoriesAreTooDeepForASocket(t *testing.T) {
 	t.Setenv("GOTMPDIR", t.TempDir())
 	t.Run("nested", switchInDeepDirectories)
@@ -90,6 +94,7 @@ func switchInDeepDirectories(t *testing.T) {
 	}
 }
 
+//test:needs labs
 func TestSwitchBySnapshot(t *testing.T) {
 	t.Parallel()
 	b := up(t, 2, 2)

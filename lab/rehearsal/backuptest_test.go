@@ -128,6 +128,7 @@ func expect(t *testing.T, results []rehearsal.Result, verdict lab.Verdict, texts
 	}
 }
 
+//test:needs labs
 func TestPickAndJudge(t *testing.T) {
 	t.Parallel()
 	l := labtest.Up(t, 1, 0, nil)
@@ -208,10 +209,10 @@ func TestPickAndJudge(t *testing.T) {
 }
 
 // A cluster that was full has an alarm in its snapshots. They restore, on one member and on several.
+//
+//test:needs labs
 func TestRestoreOfOwnStore(t *testing.T) {
-	if testing.Short() {
-		t.Skip("it starts a lab: make test-labs")
-	}
+	testenv.SkipIfQuick(t)
 	t.Parallel()
 	l := labtest.Up(t, 1, 0, func(s *lab.Spec) { s.Quota = 1 << 20 })
 	l.Put(t, "color", "blue")

@@ -23,6 +23,8 @@ func measureHeap() int64 {
 }
 
 // It isn't parallel, because it measures the heap of the process.
+//
+//test:needs labs
 func TestKeysAreFreedBeforeTheDrill(t *testing.T) {
 	const keys, keySize = 10_000, 1000
 	l := labtest.Up(t, 1, 0, nil)

@@ -17,6 +17,7 @@ import (
 	"github.com/etcdrill/etcdrill/lab/rehearsal"
 )
 
+//test:needs labs
 func TestAClusterWithAnAlarmIsNotRehearsed(t *testing.T) {
 	t.Parallel()
 	l := labtest.Up(t, 1, 0, nil)
@@ -83,6 +84,7 @@ func (busy) Decide(context.Context, *lab.Env, *survey.Reader) error { return nil
 
 func (busy) Steps(*lab.Env) ([]operation.Step, error) { return []operation.Step{{Name: "work"}}, nil }
 
+//test:needs labs
 func TestAnIdleRehearsalOfABusyPlanIsAnError(t *testing.T) {
 	t.Parallel()
 	l := labtest.Up(t, 1, 0, nil)

@@ -83,10 +83,10 @@ func TestKubeCopyCallsNobody(t *testing.T) {
 }
 
 // A copy without Secrets has none of any API server, whatever their prefixes are.
+//
+//test:needs labs
 func TestCopyWithoutSecrets(t *testing.T) {
-	if testing.Short() {
-		t.Skip("it starts a lab: make test-labs")
-	}
+	testenv.SkipIfQuick(t)
 	t.Parallel()
 	for name, keys := range map[string][]string{
 		"several prefixes": {"/registry/secrets/shop/card", "/kubernetes.io/secrets/shop/card", "/tenant-a/secrets/shop/card"},

@@ -10,6 +10,7 @@ import (
 	"github.com/etcdrill/etcdrill/lab/rehearsal"
 )
 
+//test:needs labs
 func TestEachClusterGetsAVerdict(t *testing.T) {
 	t.Parallel()
 	first, second := labtest.Up(t, 1, 0, nil), labtest.Up(t, 1, 0, nil)

@@ -3,9 +3,9 @@
 // the runs. `make matrix` calls it. A drill about Kubernetes runs on only one of docker and ssh.
 //
 // A drill that ended as expected is not run again, so an interrupted pass
-// continues. A drill that only missed a time limit is run once more, with the
-// same seed, and the table says so. With -continue, a pass also continues on a
-// machine that has only the table and not the reports.
+// continues. A drill whose damage depends on a race, and didn't show, is run once more
+// with the same seed, and the table says so. With -continue, a pass also continues
+// on a machine that has only the table and not the reports.
 package main
 
 import (
@@ -23,7 +23,7 @@ import (
 	"strings"
 	"syscall"
 
-	"github.com/etcdrill/etcdrill/cmd/internal/triage"
+	"github.com/etcdrill/etcdrill/cmd/internal/outcome"
 	"github.com/etcdrill/etcdrill/drivers"
 	"github.com/etcdrill/etcdrill/drivers/docker"
 	"github.com/etcdrill/etcdrill/drivers/local"
@@ -263,8 +263,8 @@ func (m *matrix) pass(ctx context.Context, driver string, drills []drill) error 
 		if len(runs) != 1 || settled(runs) {
 			continue
 		}
-		if o := triage.JudgeRun(runs[0]); o.Kind.MayRepeat() {
-			fmt.Fprintf(os.Stderr, "RERUN %s on %s: %s\n", d.Name, driver, o)
+		if errors.Is(outcome.Check(runs[0]), outcome.ErrRaceMissed) {
+			fmt.Fprintf(os.Stderr, "%s on %s runs again: %s\n", d.Name, driver, outcome.ErrRaceMissed)
 			if err := m.perform(ctx, driver, 1, []string{d.Name}, "--seed", fmt.Sprint(runs[0].Seed)); err != nil {
 				return err
 			}
@@ -308,7 +308,7 @@ func settled(runs []*lab.Report) bool {
 		return false
 	}
 	last := runs[len(runs)-1]
-	return last.Verdict == lab.Skipped || triage.JudgeRun(last).Kind == triage.Good
+	return last.Verdict == lab.Skipped || outcome.Check(last) == nil
 }
 
 // reports reads what is there of a driver, in order of start. A run that was killed has none, and

@@ -36,7 +36,7 @@ done
 exit 1
 `
 
-// What missed a time limit is run again, once and with its seed. Nothing else
+// A drill that missed its race is run again, once and with its seed. Nothing else
 // is, also when the program is started again.
 func TestPass(t *testing.T) {
 	dir := t.TempDir()
@@ -51,8 +51,7 @@ func TestPass(t *testing.T) {
 		}
 	}
 	write("etcdrill", fake, 0o755)
-	write("next/one", `"verdict": "error", "reason": "context deadline exceeded",`, 0o644)
-	write("next/restore-or-not-bad", `"verdict": "fail", "tags": ["damage"], `+
+	write("next/restore-or-not-bad", `"tags": ["damage"],`+"\n"+`"verdict": "fail", "tags": ["damage"], `+
 		`"expect": [{"text": "undone == 0", "verdict": "fail", "measurement": {"term": "undone"}}],`, 0o644)
 	write("next/three", `"verdict": "skipped",`, 0o644)
 	write("README.md", begin+"\n"+end+"\n", 0o644)
@@ -63,23 +62,25 @@ func TestPass(t *testing.T) {
 			t.Fatal(err)
 		}
 		asked, _ := os.ReadFile(filepath.Join(dir, "asked"))
-		if got, want := string(asked), "local one restore-or-not-bad three\nlocal --seed 101 one\n"; got != want {
+		if got, want := string(asked), "local one restore-or-not-bad three\nlocal --seed 102 restore-or-not-bad\n"; got != want {
 			t.Errorf("it ran\n%s\nwant\n%s", got, want)
 		}
 	}
 	text, _ := os.ReadFile(readme)
-	for _, want := range []string{"| one | pass (run 2) |", "| restore-or-not-bad | damage |", "docker was not there: no engine", "ssh was not there: no inventory"} {
+	for _, want := range []string{
+		"| one | pass |", "| restore-or-not-bad | damage (run 2) |", "docker was not there: no engine", "ssh was not there: no inventory",
+	} {
 		if !strings.Contains(string(text), want) {
 			t.Errorf("no %q in the table:\n%s", want, text)
 		}
 	}
 
-	write("next/one", `"verdict": "fail", "expect": [{"text": "lost == 0", "verdict": "fail"}],`, 0o644)
+	write("next/one", `"verdict": "error", "reason": "context deadline exceeded",`, 0o644)
 	write("asked", "", 0o644)
-	lossy := &matrix{out: filepath.Join(dir, "lossy"), binary: m.binary, parallel: 1}
-	err := lossy.run(t.Context(), nil, nil, readme)
+	late := &matrix{out: filepath.Join(dir, "late"), binary: m.binary, parallel: 1}
+	err := late.run(t.Context(), nil, nil, readme)
 	if asked, _ := os.ReadFile(filepath.Join(dir, "asked")); err == nil || strings.Count(string(asked), "one") != 1 {
-		t.Errorf("a lost write: %v, after\n%s", err, asked)
+		t.Errorf("a missed time limit: %v, after\n%s", err, asked)
 	}
 
 	if err := m.run(t.Context(), []string{"moon"}, nil, ""); err == nil || !strings.Contains(err.Error(), "moon") {

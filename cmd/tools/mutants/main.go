@@ -1,5 +1,5 @@
-// Command mutants measures the quick tests. It draws one-line changes in the packages that its arguments name, and
-// counts how many of them the -short tests of these packages catch. Run it in the module's root, or use
+// Command mutants measures the tests. It draws one-line changes in the packages that its arguments name, and
+// counts how many of them the tests of these packages catch. Run it in the module's root, or use
 // `make test-mutants`. docs/contributing/project-ci.md describes the method.
 package main
 
@@ -98,7 +98,7 @@ func (o options) run(ctx context.Context) error {
 
 // prepare does the work that all samples share: it compiles the mutants, and finds the tests that reach each.
 func (o options) prepare(ctx context.Context) ([]mutant, round, error) {
-	r := round{run: o.launch.run, reaching: map[int][]quickTest{}}
+	r := round{run: o.launch.run, reaching: map[int][]passingTest{}}
 	root, rootErr := filepath.Abs(o.root)
 	out, outErr := filepath.Abs(o.out)
 	if err := errors.Join(rootErr, outErr); err != nil {

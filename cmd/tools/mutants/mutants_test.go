@@ -90,7 +90,7 @@ func TestAFailureOnABusyMachineIsNoCatch(t *testing.T) {
 			ids = append(ids, t.mutantID)
 			return result{Passed: left[len(ids)-1] == "pass"}, nil
 		}}
-		caught, err := r.catches(t.Context(), quickTest{binary: testBinary{results: t.TempDir()}}, mutant{id: 7})
+		caught, err := r.catches(t.Context(), passingTest{binary: testBinary{results: t.TempDir()}}, mutant{id: 7})
 		if err != nil || caught != isCaught || !slices.Equal(ids, []int{7, 0, 7}[:len(left)]) {
 			t.Errorf("%s: caught: %t, after the mutants %v: %v", results, caught, ids, err)
 		}
@@ -106,7 +106,7 @@ func TestAnInterruptedOrFailingRunIsNotStored(t *testing.T) {
 	}
 	interrupted, cancel := context.WithCancel(t.Context())
 	cancel()
-	if _, err := r.catches(interrupted, quickTest{binary: binary}, mutant{id: 1}); !errors.Is(err, context.Canceled) {
+	if _, err := r.catches(interrupted, passingTest{binary: binary}, mutant{id: 1}); !errors.Is(err, context.Canceled) {
 		t.Errorf("after an interrupt: %v", err)
 	}
 	if stored, err := os.ReadDir(binary.results); err != nil || len(stored) > 0 {

@@ -18,19 +18,19 @@ import (
 // cleanTimeout limits a test of the original code.
 const cleanTimeout = 10 * time.Minute
 
-// A quickTest is a top-level test that passes on the original code.
-type quickTest struct {
+// A passingTest is a top-level test that passes on the original code.
+type passingTest struct {
 	binary testBinary
 	name   string
 	took   time.Duration
 }
 
-func (t quickTest) String() string { return t.binary.dir + "." + t.name }
+func (t passingTest) String() string { return t.binary.dir + "." + t.name }
 
 // A round tries mutants. It stores the result of each trial, so repeating it costs only what has not run yet.
 type round struct {
 	run      func(context.Context, trial) (result, error)
-	reaching map[int][]quickTest // by the mutant's ID
+	reaching map[int][]passingTest // by the mutant's ID
 }
 
 // findBinary names the directory of results after the binary and its testdata, so results never outlive a change.
@@ -68,7 +68,7 @@ func (r round) addTests(ctx context.Context, binary testBinary) error {
 		}
 		slices.Sort(clean.Reached)
 		for _, id := range slices.Compact(clean.Reached) {
-			r.reaching[id] = append(r.reaching[id], quickTest{binary: binary, name: name, took: clean.Took})
+			r.reaching[id] = append(r.reaching[id], passingTest{binary: binary, name: name, took: clean.Took})
 		}
 	}
 	return nil
@@ -90,7 +90,7 @@ func (r round) runClean(ctx context.Context, binary testBinary, name, flag strin
 // findCatcher returns the name of the quickest test that catches a mutant, or "" if it survives.
 func (r round) findCatcher(ctx context.Context, m mutant) (string, error) {
 	tests := r.reaching[m.id]
-	slices.SortStableFunc(tests, func(a, b quickTest) int { return cmp.Compare(a.took, b.took) })
+	slices.SortStableFunc(tests, func(a, b passingTest) int { return cmp.Compare(a.took, b.took) })
 	for _, test := range tests {
 		caught, err := r.catches(ctx, test, m)
 		if err != nil {
@@ -105,7 +105,7 @@ func (r round) findCatcher(ctx context.Context, m mutant) (string, error) {
 
 // catches reports whether a test fails with the mutant, then passes without it, and then fails with it again.
 // A single failure or timeout may be due to a busy machine.
-func (r round) catches(ctx context.Context, test quickTest, m mutant) (bool, error) {
+func (r round) catches(ctx context.Context, test passingTest, m mutant) (bool, error) {
 	usual := test.took
 	for attempt, id := range []int{m.id, 0, m.id} {
 		t := trial{binary: test.binary, flag: selectTest(test.name), mutantID: id, timeout: 5*time.Second + 4*usual}

@@ -66,7 +66,7 @@ func (launch launcher) run(ctx context.Context, t trial) (_ result, err error) {
 	limited, cancel := context.WithTimeout(ctx, t.timeout)
 	defer cancel()
 	cmd := launch(limited, t.binary)
-	cmd.Args = append(cmd.Args, "-test.short", "-test.failfast", "-test.paniconexit0", t.flag)
+	cmd.Args = append(cmd.Args, "-test.failfast", "-test.paniconexit0", t.flag)
 	cmd.Env = []string{
 		"PATH=/usr/bin:/bin:/usr/sbin:/sbin",
 		"HOME=" + home,

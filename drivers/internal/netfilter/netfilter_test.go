@@ -33,11 +33,9 @@ const (
 // ends with it. All hosts are addresses of its loopback, and what is tried is
 // the kernel of m1.
 //
-//test:needs kernel
+//test:needs labs kernel
 func TestKernel(t *testing.T) {
-	if testing.Short() {
-		t.Skip("it needs a network namespace: make test-labs")
-	}
+	testenv.SkipIfQuick(t)
 	if os.Getenv(inside) == "" {
 		unshare := []string{"unshare", "-n"}
 		if os.Geteuid() != 0 {

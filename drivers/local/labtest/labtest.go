@@ -55,9 +55,10 @@ type events struct {
 }
 
 // Up makes a lab with short ticks. change may change what the lab is made of; it may be nil.
-// The lab is taken down with the test.
+// The lab is taken down with the test, which `make test` skips: see testenv.SkipIfQuick.
 func Up(t testing.TB, members, spares int, change func(*lab.Spec)) *Lab {
 	t.Helper()
+	testenv.SkipIfQuick(t)
 	var spec lab.Spec
 	drill.Defaults(&spec)
 	spec.Members, spec.Spares = members, spares

@@ -27,6 +27,8 @@ import (
 
 // A backup is saved, all is changed, and it is gone back to; then forth and back
 // again.
+//
+//test:needs labs
 func TestThereAndBack(t *testing.T) {
 	t.Parallel()
 	b := newBench(t, 3, 1)
@@ -178,6 +180,8 @@ func keys(t *testing.T) (file, public string) {
 }
 
 // What is kept of a lab, and with which keys it is read.
+//
+//test:needs labs
 func TestStore(t *testing.T) {
 	t.Parallel()
 	b := newBench(t, 1, 1)
@@ -323,6 +327,8 @@ func TestStore(t *testing.T) {
 }
 
 // A learner of the backup is one again.
+//
+//test:needs labs
 func TestLearner(t *testing.T) {
 	t.Parallel()
 	b := newBench(t, 1, 1)
@@ -425,6 +431,8 @@ func damage(file string) error {
 }
 
 // A cluster without quorum is saved as it is, and gone back to.
+//
+//test:needs labs
 func TestBroken(t *testing.T) {
 	t.Parallel()
 	b := newBench(t, 3, 0)

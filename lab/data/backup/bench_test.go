@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"github.com/etcdrill/etcdrill/drivers/local/labtest"
+	"github.com/etcdrill/etcdrill/fixtures/testenv"
 	"github.com/etcdrill/etcdrill/lab"
 	"github.com/etcdrill/etcdrill/lab/cluster/operation"
 	"github.com/etcdrill/etcdrill/lab/data/backup"
@@ -21,9 +22,7 @@ type bench struct {
 
 func newBench(t *testing.T, members, spares int) *bench {
 	t.Helper()
-	if testing.Short() {
-		t.Skip("starts etcd")
-	}
+	testenv.SkipIfQuick(t)
 	return &bench{Lab: labtest.Up(t, members, spares, func(s *lab.Spec) {
 		s.Flags = map[string]string{"strict-reconfig-check": "false"}
 	}), t: t}

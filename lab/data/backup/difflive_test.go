@@ -15,6 +15,8 @@ import (
 )
 
 // A comparison with the cluster must say the same as one with a snapshot of it.
+//
+//test:needs labs
 func TestDiffLive(t *testing.T) {
 	t.Parallel()
 	e := up(t, 1)

@@ -87,6 +87,7 @@ func (c cutOff) Get(ctx context.Context, p string, to io.Writer) error {
 	return errors.Join(err, errors.New("connection lost"))
 }
 
+//test:needs labs
 func TestBrokenDownloadIsNoDamagedSnapshot(t *testing.T) {
 	t.Parallel()
 	e := up(t, 1)
@@ -108,6 +109,7 @@ func TestBrokenDownloadIsNoDamagedSnapshot(t *testing.T) {
 	}
 }
 
+//test:needs labs
 func TestImportReplacesOnlyABackupThatIsKnownToBeDamaged(t *testing.T) {
 	t.Parallel()
 	e := up(t, 1)
@@ -137,6 +139,7 @@ func TestImportReplacesOnlyABackupThatIsKnownToBeDamaged(t *testing.T) {
 	testenv.Must(t, importThrough(host))
 }
 
+//test:needs labs
 func TestStoreOnHost(t *testing.T) {
 	e := up(t, 1)
 	t.Setenv("TMPDIR", t.TempDir()) // The files of other tests must not count as leftovers.

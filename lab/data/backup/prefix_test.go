@@ -13,6 +13,7 @@ import (
 	"github.com/etcdrill/etcdrill/lab/data/backup"
 )
 
+//test:needs labs
 func TestRestorePrefix(t *testing.T) {
 	t.Parallel()
 	e := up(t, 1)
@@ -87,6 +88,8 @@ func TestRestorePrefix(t *testing.T) {
 
 // The values come from the file in batches: of keys that share a revision, and that need several
 // transactions.
+//
+//test:needs labs
 func TestRestorePrefixInBatches(t *testing.T) {
 	t.Parallel()
 	e := up(t, 1)

@@ -105,6 +105,7 @@ func clean(t *testing.T, e *lab.Env) {
 	}
 }
 
+//test:needs labs
 func TestSnapshot(t *testing.T) {
 	t.Parallel()
 	e := up(t, 3)

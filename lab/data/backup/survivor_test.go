@@ -9,6 +9,7 @@ import (
 	clientv3 "go.etcd.io/etcd/client/v3"
 
 	"github.com/etcdrill/etcdrill/drivers/local/labtest"
+	"github.com/etcdrill/etcdrill/fixtures/testenv"
 	"github.com/etcdrill/etcdrill/lab"
 	"github.com/etcdrill/etcdrill/lab/cluster/operation"
 	"github.com/etcdrill/etcdrill/lab/etcd"
@@ -17,11 +18,11 @@ import (
 
 // A backup without a quorum has the whole log of a member that still runs, also a write that it
 // does not know to be committed. It needs no login, which would need a quorum.
+//
+//test:needs labs
 func TestRunningSurvivor(t *testing.T) {
 	t.Parallel()
-	if testing.Short() {
-		t.Skip("starts etcd")
-	}
+	testenv.SkipIfQuick(t)
 	b := &bench{Lab: labtest.Up(t, 3, 0, func(s *lab.Spec) { s.TLS, s.Election = "off", 5*time.Second }), t: t}
 	b.Client(t, func(ctx context.Context, cli *clientv3.Client) error {
 		return labtest.EnableAuth(ctx, cli, "correct horse")

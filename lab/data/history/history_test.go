@@ -5,19 +5,18 @@ import (
 	"errors"
 	"fmt"
 	"math/rand/v2"
-	"os"
 	"reflect"
-	"strconv"
 	"strings"
 	"testing"
 	"time"
 
+	"github.com/etcdrill/etcdrill/fixtures/testenv"
 	"github.com/etcdrill/etcdrill/lab/base/exit"
 	"github.com/etcdrill/etcdrill/lab/data/salvage"
 )
 
 func seeded(t *testing.T) *rand.Rand {
-	seed, _ := strconv.ParseUint(os.Getenv("ETCDRILL_SEED"), 10, 64)
+	seed := testenv.Seed()
 	t.Log("seed", seed)
 	return rand.New(rand.NewPCG(seed, 1))
 }

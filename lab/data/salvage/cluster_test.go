@@ -11,7 +11,6 @@ import (
 	"os/exec"
 	"path/filepath"
 	"slices"
-	"strconv"
 	"strings"
 	"testing"
 	"time"
@@ -37,12 +36,7 @@ func must[T any](v T, err error) func(testing.TB) T {
 
 func newRandom(t *testing.T) *rand.Rand {
 	t.Helper()
-	seed, err := strconv.ParseUint(os.Getenv("ETCDRILL_SEED"), 10, 64)
-	if err != nil {
-		seed = uint64(rand.Uint32())
-		t.Logf("ETCDRILL_SEED=%d", seed)
-	}
-	return rand.New(rand.NewPCG(seed, uint64(len(t.Name()))))
+	return rand.New(rand.NewPCG(testenv.Seed(), uint64(len(t.Name()))))
 }
 
 // embedded is a directory with the etcd and the etcdutl that are linked in.
@@ -68,6 +62,7 @@ type cluster struct {
 
 func newCluster(t *testing.T, bin string) *cluster {
 	t.Helper()
+	testenv.SkipIfQuick(t)
 	c := &cluster{t: t, bin: bin, dir: t.TempDir(), running: map[int]*exec.Cmd{},
 		network: fmt.Sprintf("127.%d.%d.", 200+rand.IntN(50), rand.IntN(256))}
 	t.Cleanup(c.kill)

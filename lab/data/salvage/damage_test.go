@@ -298,7 +298,7 @@ func tryOnVersions[Case any](t *testing.T, cases map[string]Case, try func(t *te
 // ETCDRILL_DAMAGED says how many directories each history gives. Then stock etcd and etcdutl are tried on them too,
 // or the etcdrill that ETCDRILL_RELEASE names.
 //
-//test:needs old-etcds speed
+//test:needs labs old-etcds speed
 func TestDamagedDirectories(t *testing.T) {
 	t.Parallel()
 	shapes := map[string]shape{"one member": {members: 1, requests: 600, long: true},

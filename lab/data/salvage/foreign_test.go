@@ -23,7 +23,7 @@ type mixUp struct {
 
 const foreignWrites = 10
 
-//test:needs old-etcds
+//test:needs labs old-etcds
 func TestForeignDatabaseBesideTheWALIsNotExact(t *testing.T) {
 	t.Parallel()
 	cases := map[string]mixUp{

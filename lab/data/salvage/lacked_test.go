@@ -50,7 +50,7 @@ func listHiddenWrites() map[string][]clientv3.Op {
 
 // A power cut has left an old last page. Its last value is also that of the last request before the database's index.
 //
-//test:needs old-etcds
+//test:needs labs old-etcds
 func TestRepeatedValueHidesNoOldLastPage(t *testing.T) {
 	t.Parallel()
 	tryOnVersions(t, listHiddenWrites(), func(t *testing.T, bin string, hidden []clientv3.Op) {
@@ -60,6 +60,7 @@ func TestRepeatedValueHidesNoOldLastPage(t *testing.T) {
 	})
 }
 
+//test:needs labs
 func TestOldLastPageEndsWithADeletion(t *testing.T) {
 	t.Parallel()
 	refused := []clientv3.Op{changeAt(1, clientv3.OpDelete("old5")), changeAt(0, clientv3.OpPut("old5", "new"))}
@@ -74,6 +75,7 @@ func TestOldLastPageEndsWithADeletion(t *testing.T) {
 	}
 }
 
+//test:needs labs
 func TestNewUserHidesNoOldLastPage(t *testing.T) {
 	t.Parallel()
 	for _, login := range []bool{false, true} {
@@ -94,7 +96,7 @@ func TestNewUserHidesNoOldLastPage(t *testing.T) {
 
 // The last page is newer than the index, so a replay from there would make its last revisions twice.
 //
-//test:needs old-etcds
+//test:needs labs old-etcds
 func TestRepeatedValueHidesNoNewerLastPage(t *testing.T) {
 	t.Parallel()
 	beat := clientv3.OpPut("heartbeat", "alive")
@@ -121,6 +123,8 @@ func TestRepeatedValueHidesNoNewerLastPage(t *testing.T) {
 }
 
 // An old branch page leads to all leaves but the last, and that has the rest of a transaction.
+//
+//test:needs labs
 func TestDatabaseEndsWithinATransaction(t *testing.T) {
 	t.Parallel()
 	exists := []clientv3.Cmp{clientv3.Compare(clientv3.Version("old2"), ">", 0)}
@@ -145,6 +149,7 @@ func TestDatabaseEndsWithinATransaction(t *testing.T) {
 	}
 }
 
+//test:needs labs
 func TestDatabaseEndsWithinARevocation(t *testing.T) {
 	t.Parallel()
 	r := startOne(newCluster(t, embedded(t)))
@@ -168,6 +173,8 @@ func deleteLastRecord(b *bbolt.Bucket) error {
 }
 
 // The WAL mends a lost page. Only then does it show that the last page is an old one.
+//
+//test:needs labs
 func TestLostPageAndOldLastPage(t *testing.T) {
 	t.Parallel()
 	r := startOne(newCluster(t, embedded(t)))
@@ -185,6 +192,8 @@ func TestLostPageAndOldLastPage(t *testing.T) {
 }
 
 // Of two writes that the last page lacks, the WAL still has the first.
+//
+//test:needs labs
 func TestLostEntryHidesNoOldLastPage(t *testing.T) {
 	t.Parallel()
 	r := startOne(newCluster(t, embedded(t)))
@@ -205,7 +214,7 @@ func TestLostEntryHidesNoOldLastPage(t *testing.T) {
 
 // An old page of leases lacks one. The WAL has its grant before the database's index, and its use and its end after it.
 //
-//test:needs old-etcds
+//test:needs labs old-etcds
 func TestLaterRevocationHidesNoLostLease(t *testing.T) {
 	t.Parallel()
 	for version, bin := range listVersions(t) {
@@ -243,6 +252,8 @@ func editBucket(t *testing.T, database []byte, name string, edit func(*bbolt.Buc
 }
 
 // An old page of leases has one that root has revoked, so a replay accepts a put that etcd refused.
+//
+//test:needs labs
 func TestLoginHidesNoRevokedLease(t *testing.T) {
 	t.Parallel()
 	r := startOne(newCluster(t, embedded(t)))

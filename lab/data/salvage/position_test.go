@@ -14,6 +14,8 @@ import (
 
 // A scan can find records that are newer than the root page, and that the WAL has lost.
 // Older requests must not be replayed over them.
+//
+//test:needs labs
 func TestDatabaseAheadOfItsLog(t *testing.T) {
 	t.Parallel()
 	lastWrites := map[string]clientv3.Op{
@@ -43,6 +45,8 @@ func TestDatabaseAheadOfItsLog(t *testing.T) {
 }
 
 // If the revisions before the last record are lost too, they can't be counted off in the log: some requests have failed.
+//
+//test:needs labs
 func TestLostPagesBeforeALostEntry(t *testing.T) {
 	t.Parallel()
 	for _, last := range []string{"the last value", "value 15"} {
@@ -115,6 +119,8 @@ func loseLastCounter(data []byte, damage string) []byte {
 }
 
 // The entries after a damaged last record are replayed, and those before it are not.
+//
+//test:needs labs
 func TestDamagedLastRecord(t *testing.T) {
 	t.Parallel()
 	r := recordCounter(t, clientv3.OpPut("counter", "the last value"))

@@ -1,13 +1,17 @@
 package salvage_test
 
-import "testing"
+import (
+	"testing"
+
+	"github.com/etcdrill/etcdrill/fixtures/testenv"
+)
 
 // These clusters never sync, so the cut tears both the database and the WAL.
+//
+//test:needs labs
 func TestAccountIsTrueAfterAPowerCut(t *testing.T) {
 	t.Parallel()
-	if testing.Short() {
-		t.Skip("make test-labs runs it")
-	}
+	testenv.SkipIfQuick(t)
 	r := record(t, embedded(t), newRandom(t), shape{members: 1, requests: 240, recorded: true})
 	losses := must(r.disk.Cut(r.random.Uint64()))(t)
 

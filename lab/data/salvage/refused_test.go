@@ -9,7 +9,7 @@ import (
 // Before etcd 3.7, only a member with a waiting client refuses a write that also reads a compacted revision.
 // The others apply it, and so may that member after a restart. The WAL doesn't tell which happened.
 //
-//test:needs old-etcds
+//test:needs labs old-etcds
 func TestWriteWithACompactedReadIsDoubted(t *testing.T) {
 	t.Parallel()
 	for version, bin := range listVersions(t) {

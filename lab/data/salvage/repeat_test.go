@@ -14,6 +14,8 @@ import (
 )
 
 // A key was deleted on a lost page. Refused requests for old values are not those that made their records.
+//
+//test:needs labs
 func TestRepeatedValueConfirmsNoDeletedKey(t *testing.T) {
 	t.Parallel()
 	for _, repeated := range [][]string{{"lock"}, {"before", "lock"}, {"before", "lock", "after"}} {
@@ -60,6 +62,8 @@ func fillPages(prefix string) (ops []clientv3.Op) {
 }
 
 // An application writes its last values again after the restore. That doesn't make the snapshot a later one.
+//
+//test:needs labs
 func TestRepeatedValueHidesNoRestore(t *testing.T) {
 	t.Parallel()
 	for _, repeat := range []struct{ values, at int }{{1, 0}, {1, 3}, {1, 6}, {1, 9}, {3, 0}, {3, 10}} {
@@ -104,7 +108,7 @@ func TestRepeatedValueHidesNoRestore(t *testing.T) {
 // A restore counts entries anew, so the index of its snapshot names an entry of the new log. Up to there, clients have
 // asked for all values of the snapshot again, or the snapshot is compacted.
 //
-//test:needs old-etcds
+//test:needs labs old-etcds
 func TestRefusedRepeatsHideNoRestore(t *testing.T) {
 	t.Parallel()
 	tryOnVersions(t, listHiddenWrites(), tryHiddenRestore)
@@ -134,6 +138,8 @@ func tryHiddenRestore(t *testing.T, bin string, hidden []clientv3.Op) {
 }
 
 // The index of the restored snapshot is beyond the end of the new log, as that of a later snapshot would be.
+//
+//test:needs labs
 func TestRepeatedValueMakesNoSnapshotLater(t *testing.T) {
 	t.Parallel()
 	for _, isGuarded := range []bool{false, true} {

@@ -40,6 +40,7 @@ func makeRestored(t *testing.T, guarded bool, flags ...string) (c *cluster, orig
 	return c, origin, abandoned
 }
 
+//test:needs labs
 func TestReplayFollowsARestoreAndRefusesTheAbandonedTimeline(t *testing.T) {
 	t.Parallel()
 	for name, flags := range map[string][]string{"plain": nil, "bumped": {"--bump-revision=1000000", "--mark-compacted"}} {
@@ -59,6 +60,7 @@ func TestReplayFollowsARestoreAndRefusesTheAbandonedTimeline(t *testing.T) {
 	}
 }
 
+//test:needs labs
 func TestUnprovenOriginNeedsTheUsersWord(t *testing.T) {
 	t.Parallel()
 	c, origin, abandoned := makeRestored(t, false)

@@ -23,12 +23,10 @@ import (
 
 // Values, revisions, versions, leases and users are those that clients saw, from the first day and from a snapshot.
 //
-//test:needs old-etcds:all
+//test:needs labs old-etcds:all
 func TestReplayIsExact(t *testing.T) {
 	t.Parallel()
-	if testing.Short() {
-		t.Skip("it starts four members")
-	}
+	testenv.SkipIfQuick(t)
 	tries := 6
 	if os.Getenv("ETCDRILL_DAMAGED") != "" {
 		tries = 100
@@ -124,7 +122,7 @@ func wantExit(t *testing.T, code int, says string, err error) {
 	}
 }
 
-//test:needs speed
+//test:needs labs speed
 func TestWhatPeopleBring(t *testing.T) {
 	t.Parallel()
 	bin, random := embedded(t), newRandom(t)

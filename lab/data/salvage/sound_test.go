@@ -78,7 +78,7 @@ func (r *recording) judgeSound(t *testing.T, tally map[string]int, paths ...stri
 
 // ETCDRILL_DAMAGED says at how many entries the WAL of each history is made to begin.
 //
-//test:needs old-etcds:all
+//test:needs labs old-etcds:all
 func TestSoundDirectoryIsExactWhereverItsWALBegins(t *testing.T) {
 	t.Parallel()
 	shapes := map[string]shape{"guarded, repeats": {guarded: true, repeats: true}}
@@ -110,6 +110,7 @@ func (r *recording) tryPurges(t *testing.T, cases int) {
 	t.Log(tally)
 }
 
+//test:needs labs
 func TestFailedAndRepeatedRequestsAreNoSignOfDamage(t *testing.T) {
 	t.Parallel()
 	update := func(key, value string, seen int) clientv3.Op {

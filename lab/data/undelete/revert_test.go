@@ -14,6 +14,7 @@ import (
 	"github.com/etcdrill/etcdrill/lab/data/undelete"
 )
 
+//test:needs labs
 func TestRevertWritesOnlyWhatThePlanHasSeen(t *testing.T) {
 	c := up(t)
 	c.Put(t, "shop/a", "1", "shop/b", "2", "shop/c", "3", "shop/revoked", "r", "shop/again", "4", "bank", "1")
@@ -48,6 +49,7 @@ func TestRevertWritesOnlyWhatThePlanHasSeen(t *testing.T) {
 	}
 }
 
+//test:needs labs
 func TestRevertOfObjectsKeepsIdentitiesAndSecrets(t *testing.T) {
 	c := up(t)
 	c.fillShop()
@@ -87,6 +89,7 @@ func (c cluster) shows(p *undelete.Plan, name, line string) {
 	}
 }
 
+//test:needs labs
 func TestRevertGivesAKeyItsLeaseOrNamesIt(t *testing.T) {
 	c := up(t)
 	leases := map[string]clientv3.LeaseID{}
@@ -125,6 +128,7 @@ func TestRevertGivesAKeyItsLeaseOrNamesIt(t *testing.T) {
 	c.Has(t, "app/alive", "")
 }
 
+//test:needs labs
 func TestObjectsReturnWithNewGenerationsAndTheirPorts(t *testing.T) {
 	c := up(t)
 	const ports = "/registry/ranges/servicenodeports"
@@ -150,6 +154,7 @@ func TestObjectsReturnWithNewGenerationsAndTheirPorts(t *testing.T) {
 	c.Has(t, "/registry/deployments/shop/web", `{"metadata":{"generation":5,"uid":"deployments/shop/web"},"spec":{}}`+"\n")
 }
 
+//test:needs labs
 func TestRevertTakesASingleKey(t *testing.T) {
 	c := up(t)
 	good := c.do(clientv3.OpPut("size", "1"), clientv3.OpPut("sizes", "1"), clientv3.OpPut("a/b", "1"), clientv3.OpPut("a/bc", "1"))
@@ -162,6 +167,7 @@ func TestRevertTakesASingleKey(t *testing.T) {
 	}
 }
 
+//test:needs labs
 func TestRevertListsWhatItLeavesToKubernetes(t *testing.T) {
 	c := up(t)
 	release := func(name string) int64 {

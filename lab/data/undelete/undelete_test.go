@@ -140,6 +140,7 @@ func (c cluster) leavesOut(p *undelete.Plan, name, why string) {
 	}
 }
 
+//test:needs labs
 func TestOnlyTheAccidentIsUndone(t *testing.T) {
 	c, shop := up(t), undelete.Request{Prefix: "shop/"}
 	c.refuses(shop, "found no deletion")
@@ -177,6 +178,7 @@ func TestOnlyTheAccidentIsUndone(t *testing.T) {
 	c.plan(undelete.Request{All: true, Until: fmt.Sprint(first)}, "shop/revoked")
 }
 
+//test:needs labs
 func TestMoreThanFitsIntoARequest(t *testing.T) {
 	c := up(t)
 	var keys []string
@@ -193,6 +195,7 @@ func TestMoreThanFitsIntoARequest(t *testing.T) {
 	}
 }
 
+//test:needs labs
 func TestAfterCompaction(t *testing.T) {
 	c, shop := up(t), undelete.Request{Prefix: "shop/"}
 	c.Put(t, "shop/a", "old", "shop/b", "old", "shop/revoked", "old")
@@ -216,6 +219,7 @@ func TestAfterCompaction(t *testing.T) {
 	c.Has(t, "shop/a", "new")
 }
 
+//test:needs labs
 func TestWithoutAnySnapshot(t *testing.T) {
 	c := up(t)
 	c.do(clientv3.OpPut("shop/a", "1"), clientv3.OpPut("shop/b", "2"), deleteAll("shop/"))
@@ -250,6 +254,7 @@ func (c cluster) fillShop() {
 		object("example.com/widgets/shop/blue", "", ""), object("configmaps/shop/of-blue", ownedBy("example.com/widgets/shop/blue"), ""))
 }
 
+//test:needs labs
 func TestNamespace(t *testing.T) {
 	c, shop := up(t), undelete.Request{Namespace: "shop"}
 	c.fillShop()
@@ -295,6 +300,7 @@ func TestNamespace(t *testing.T) {
 	c.plan(undelete.Request{Namespace: "shop", Since: fmt.Sprint(began)}, want...)
 }
 
+//test:needs labs
 func TestObjectsAndWhatTheyOwn(t *testing.T) {
 	c := up(t)
 	c.fillShop()
@@ -312,6 +318,8 @@ func TestObjectsAndWhatTheyOwn(t *testing.T) {
 }
 
 // The last value of a Namespace is terminating. Written back, it would delete everything again.
+//
+//test:needs labs
 func TestEncryptedNamespace(t *testing.T) {
 	c := up(t)
 	sealed := func(name, text string) clientv3.Op {
@@ -329,6 +337,8 @@ func TestEncryptedNamespace(t *testing.T) {
 }
 
 // Half of the deletion is compacted, and so is the Namespace's last good value.
+//
+//test:needs labs
 func TestCompactionDuringTheDeletion(t *testing.T) {
 	c := up(t)
 	c.do(object("namespaces/shop", "", ""), object("configmaps/shop/a", "", ""), object("configmaps/shop/b", "", ""))
@@ -348,6 +358,8 @@ func TestCompactionDuringTheDeletion(t *testing.T) {
 }
 
 // The snapshot has higher revisions than the cluster, as after a rebuild.
+//
+//test:needs labs
 func TestSnapshotOfAnotherCluster(t *testing.T) {
 	old := up(t)
 	old.Put(t, "shop/a", "1", "shop/b", "2", "shop/c", "3", "shop/c", "4")
@@ -364,6 +376,7 @@ func TestSnapshotOfAnotherCluster(t *testing.T) {
 	c.Has(t, "shop/c", "4")
 }
 
+//test:needs labs
 func TestKeyThatIsThereAgain(t *testing.T) {
 	c := up(t)
 	for _, value := range []string{"precious", "default"} {
@@ -380,6 +393,7 @@ func TestKeyThatIsThereAgain(t *testing.T) {
 	}
 }
 
+//test:needs labs
 func TestVolumeThatWasDeletedBeforeItsClaim(t *testing.T) {
 	c := up(t)
 	const claim = "persistentvolumeclaims/shop/a"
@@ -390,6 +404,7 @@ func TestVolumeThatWasDeletedBeforeItsClaim(t *testing.T) {
 	c.plan(undelete.Request{Namespace: "shop"}, "persistentvolumes/a", claim, "namespaces/shop")
 }
 
+//test:needs labs
 func TestHalfOfTheDeletionLeftNoTrace(t *testing.T) {
 	c := up(t)
 	c.Put(t, "shop/a", "1", "shop/b", "2", "shop/c", "3")

@@ -3,17 +3,16 @@ package raftlines
 import (
 	"fmt"
 	"math/rand/v2"
-	"os"
 	"slices"
-	"strconv"
 	"testing"
 	"time"
 
+	"github.com/etcdrill/etcdrill/fixtures/testenv"
 	"github.com/etcdrill/etcdrill/lab"
 )
 
 func newRandom(t *testing.T) *rand.Rand {
-	seed, _ := strconv.ParseUint(os.Getenv("ETCDRILL_SEED"), 10, 64)
+	seed := testenv.Seed()
 	t.Logf("ETCDRILL_SEED=%d", seed)
 	return rand.New(rand.NewPCG(seed, 0))
 }

@@ -9,7 +9,6 @@ import (
 	"math/rand/v2"
 	"os"
 	"slices"
-	"strconv"
 	"strings"
 	"testing"
 
@@ -44,7 +43,7 @@ func createWAL(t *testing.T, dir string) *wal.WAL {
 }
 
 func TestReaderFollowsAppendsOverwritesNewFilesAndANewWAL(t *testing.T) {
-	seed, _ := strconv.ParseUint(os.Getenv("ETCDRILL_SEED"), 10, 64)
+	seed := testenv.Seed()
 	t.Logf("ETCDRILL_SEED=%d", seed)
 	random := rand.New(rand.NewPCG(seed, 0))
 	dir := t.TempDir() + "/wal"

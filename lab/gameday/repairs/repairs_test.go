@@ -17,6 +17,7 @@ import (
 	"github.com/etcdrill/etcdrill/drivers/apps"
 	"github.com/etcdrill/etcdrill/drivers/local"
 	"github.com/etcdrill/etcdrill/drivers/local/labtest"
+	"github.com/etcdrill/etcdrill/fixtures/testenv"
 	"github.com/etcdrill/etcdrill/lab"
 	"github.com/etcdrill/etcdrill/lab/drill"
 	"github.com/etcdrill/etcdrill/lab/engine"
@@ -25,10 +26,9 @@ import (
 
 func TestMain(m *testing.M) { labtest.Main(m) }
 
+//test:needs labs
 func TestGeneratedRepairsGetTrueVerdicts(t *testing.T) {
-	if testing.Short() {
-		t.Skip("make test-labs runs it")
-	}
+	testenv.SkipIfQuick(t)
 	var first, last uint64
 	if _, err := fmt.Sscanf(cmp.Or(os.Getenv("ETCDRILL_REPAIRS"), "1-6"), "%d-%d", &first, &last); err != nil || last < first {
 		t.Fatalf("ETCDRILL_REPAIRS: expected seeds such as 1-200: %v", err)

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/etcdrill/etcdrill/drivers/local/labtest"
+	"github.com/etcdrill/etcdrill/fixtures/testenv"
 	"github.com/etcdrill/etcdrill/lab"
 	"github.com/etcdrill/etcdrill/lab/etcd"
 	"github.com/etcdrill/etcdrill/lab/hunt/requests"
@@ -15,9 +16,7 @@ func TestMain(m *testing.M) { labtest.Main(m) }
 
 func up(t *testing.T) *lab.Env {
 	t.Helper()
-	if testing.Short() {
-		t.Skip("starts etcd")
-	}
+	testenv.SkipIfQuick(t)
 	t.Parallel()
 	e := labtest.Up(t, 1, 0, nil).Env
 	e.Held = &lab.Held{}
@@ -42,6 +41,8 @@ func send(t *testing.T, e *lab.Env, lines ...string) error {
 
 // The embedded etcd agrees with the model. These draws stay clear of its known bugs: no transaction both
 // deletes and puts a key, and no role with several ranges has a permission lowered.
+//
+//test:needs labs
 func TestEtcdAgrees(t *testing.T) {
 	e := up(t)
 	for i, s := range []requests.Requests{
@@ -57,6 +58,7 @@ func TestEtcdAgrees(t *testing.T) {
 	}
 }
 
+//test:needs labs
 func TestWritesOfOthers(t *testing.T) {
 	for key, want := range map[string]lab.Sign{"a": lab.SignWrongState, "color": ""} {
 		t.Run(key, func(t *testing.T) {
@@ -80,6 +82,7 @@ func TestWritesOfOthers(t *testing.T) {
 	}
 }
 
+//test:needs labs
 func TestCrashIsAFailure(t *testing.T) {
 	err := send(t, up(t), "put a", "txn then(del a..) then(put a value=new)", "compact rev=now physical", "get a")
 	if lab.SignOf(err) != lab.SignRequestCrash {
@@ -87,6 +90,7 @@ func TestCrashIsAFailure(t *testing.T) {
 	}
 }
 
+//test:needs labs
 func TestKilledMemberIsNoFailure(t *testing.T) {
 	e := up(t)
 	if err := e.Nodes[0].Etcd.Signal(t.Context(), "KILL"); err != nil {

@@ -31,6 +31,7 @@ func (h *busyHost) Dial(ctx context.Context, addr string) (net.Conn, error) {
 	return h.Host.Dial(ctx, addr)
 }
 
+//test:needs labs
 func TestSwitchFromBusyHosts(t *testing.T) {
 	t.Parallel()
 	b := labtest.Up(t, 1, 1, nil)
@@ -43,6 +44,8 @@ func TestSwitchFromBusyHosts(t *testing.T) {
 }
 
 // An API server that no host of the lab has would lose etcd. Its lease gives it away.
+//
+//test:needs labs
 func TestSwitchAwayFromOthers(t *testing.T) {
 	t.Parallel()
 	b := labtest.Up(t, 1, 1, nil)
@@ -57,6 +60,7 @@ func TestSwitchAwayFromOthers(t *testing.T) {
 	}
 }
 
+//test:needs labs
 func TestSwitchRemovesAMemberOnlyAfterItsHeirVotes(t *testing.T) {
 	t.Parallel()
 	b := labtest.Up(t, 1, 1, nil)

@@ -22,6 +22,8 @@ import (
 func TestMain(m *testing.M) { labtest.Main(m) }
 
 // A renewal that is cut at any record can be rolled back to the old bytes. A complete one keeps the keys and the old files.
+//
+//test:needs labs
 func TestRenewCertificates(t *testing.T) {
 	t.Parallel()
 	b := labtest.Up(t, 1, 0, nil)
@@ -88,6 +90,7 @@ func TestRenewCertificates(t *testing.T) {
 	}
 }
 
+//test:needs labs
 func TestRefusedCertificateGetsTheTrustedCAAndTheMissingName(t *testing.T) {
 	t.Parallel()
 	b := labtest.Up(t, 1, 0, nil)

@@ -39,9 +39,7 @@ type pair struct {
 }
 
 func upPair(t *testing.T) pair {
-	if testing.Short() {
-		t.Skip("it rebuilds a cluster")
-	}
+	testenv.SkipIfQuick(t)
 	return startPair(t)
 }
 
@@ -165,6 +163,7 @@ func (b pair) rebuildWithoutM2() string {
 	return kept[0]
 }
 
+//test:needs labs
 func TestAChoiceIsVoidedByWritesAndUndoneByOneCommand(t *testing.T) {
 	t.Parallel()
 	b := upPair(t)
@@ -206,6 +205,7 @@ func TestAChoiceIsVoidedByWritesAndUndoneByOneCommand(t *testing.T) {
 	}
 }
 
+//test:needs labs
 func TestTheChoiceOfADamagedSideIsVoidedToo(t *testing.T) {
 	t.Parallel()
 	b := upPair(t)
@@ -224,6 +224,7 @@ func TestTheChoiceOfADamagedSideIsVoidedToo(t *testing.T) {
 	}
 }
 
+//test:needs labs
 func TestALeftOutHostWithNothingOfItsOwnJustJoins(t *testing.T) {
 	t.Parallel()
 	b := upPair(t)
@@ -259,6 +260,7 @@ func TestALeftOutHostWithNothingOfItsOwnJustJoins(t *testing.T) {
 	}
 }
 
+//test:needs labs
 func TestALeftOutHostWithWritesOfItsOwnIsAChoice(t *testing.T) {
 	t.Parallel()
 	b := upPair(t)
@@ -288,6 +290,7 @@ func TestALeftOutHostWithWritesOfItsOwnIsAChoice(t *testing.T) {
 	b.Has(t, "new", "")
 }
 
+//test:needs labs
 func TestOnlyTheSurvivorsLogProvesThatAHostHasNothingOfItsOwn(t *testing.T) {
 	t.Parallel()
 	b := startPair(t)
@@ -320,6 +323,7 @@ func (b pair) foundAlone(m *lab.Node) {
 	})
 }
 
+//test:needs labs
 func TestAnEmptyStrayJoinsWhileTheClusterServes(t *testing.T) {
 	t.Parallel()
 	for _, isAdded := range []bool{false, true} {

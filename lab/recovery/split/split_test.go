@@ -15,6 +15,8 @@ import (
 func TestMain(m *testing.M) { labtest.Main(m) }
 
 // The last count comes after the side has stopped. If it finds a write, the side runs again.
+//
+//test:needs labs
 func TestSideIsCountedAfterItHasStopped(t *testing.T) {
 	t.Parallel()
 	b := labtest.Up(t, 1, 0, nil)
@@ -27,6 +29,7 @@ func TestSideIsCountedAfterItHasStopped(t *testing.T) {
 	b.Has(t, "order/1", "paid")
 }
 
+//test:needs labs
 func TestPlanIsOutdatedWithoutASplitBrain(t *testing.T) {
 	t.Parallel()
 	b := labtest.Up(t, 1, 0, nil)

@@ -17,10 +17,9 @@ import (
 
 func TestMain(m *testing.M) { labtest.Main(m) }
 
+//test:needs labs
 func TestCopyShowsDamageAndLeavesNothing(t *testing.T) {
-	if testing.Short() {
-		t.Skip("it starts a lab: make test-labs")
-	}
+	testenv.SkipIfQuick(t)
 	l, ctx := labtest.Up(t, 2, 0, nil), t.Context()
 	m := l.Nodes[1]
 	if err := etcd.Stop(ctx, l.Env, m); err != nil {

@@ -11,6 +11,8 @@ import (
 
 // On an adopted cluster, steps work below etcdrill/. They must not pass as if they had worked on
 // the cluster's own keys.
+//
+//test:needs labs
 func TestKeysOnAdoptedCluster(t *testing.T) {
 	t.Parallel()
 	l := up(t, 1, 0, nil)

@@ -19,6 +19,8 @@ import (
 
 // The actions of backups, on the smallest lab there is; what they stand on is
 // tested in lab/data/backup.
+//
+//test:needs labs
 func TestBackups(t *testing.T) {
 	t.Parallel()
 	b := up(t, 1, 0, nil)

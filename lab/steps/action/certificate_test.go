@@ -36,6 +36,7 @@ func (b *bench) authority(t *testing.T, name string) *pki.PKI {
 	return p
 }
 
+//test:needs labs
 func TestCertificates(t *testing.T) {
 	t.Parallel()
 	b := up(t, 3, 0, nil)
@@ -125,6 +126,7 @@ func TestCertificates(t *testing.T) {
 	})
 }
 
+//test:needs labs
 func TestCertificatesNeedTLS(t *testing.T) {
 	t.Parallel()
 	b := up(t, 1, 0, func(s *lab.Spec) { s.TLS = "off" })

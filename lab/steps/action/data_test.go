@@ -28,6 +28,7 @@ func (b *bench) read(t *testing.T, key string, opts ...clientv3.OpOption) *clien
 	return r
 }
 
+//test:needs labs
 func TestData(t *testing.T) {
 	t.Parallel()
 	b := up(t, 3, 0, nil)

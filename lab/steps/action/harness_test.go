@@ -26,9 +26,7 @@ type bench struct {
 // up makes a lab for one test, with short ticks.
 func up(t *testing.T, members, spares int, change func(*lab.Spec)) *bench {
 	t.Helper()
-	if testing.Short() {
-		t.Skip("starts etcd")
-	}
+	testenv.SkipIfQuick(t)
 	return &bench{Lab: labtest.Up(t, members, spares, change)}
 }
 

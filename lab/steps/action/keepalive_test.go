@@ -47,10 +47,10 @@ func watchAndHang(t *testing.T, args ...string) *fakemember.Link {
 }
 
 // The watches of clientv3 don't work with the clock of testing/synctest.
+//
+//test:needs labs
 func TestWatchLeavesAHungMemberUnlessKeepaliveIsOff(t *testing.T) {
-	if testing.Short() {
-		t.Skip("waits for a ping")
-	}
+	testenv.SkipIfQuick(t)
 	t.Parallel()
 	stock := watchAndHang(t, "keepalive=0s")
 	usual := watchAndHang(t)
@@ -66,6 +66,7 @@ func TestWatchLeavesAHungMemberUnlessKeepaliveIsOff(t *testing.T) {
 	}
 }
 
+//test:needs labs
 func TestRenewedLeaseOutlivesOthersUntilTheDrillEnds(t *testing.T) {
 	t.Parallel()
 	b := up(t, 1, 0, nil)

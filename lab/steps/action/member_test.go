@@ -23,6 +23,7 @@ func (b *bench) counts(t *testing.T, voters, learners int) {
 	}
 }
 
+//test:needs labs
 func TestMembership(t *testing.T) {
 	t.Parallel()
 	b := up(t, 3, 2, nil)
@@ -137,6 +138,7 @@ func TestMembership(t *testing.T) {
 	b.counts(t, 2, 0)
 }
 
+//test:needs labs
 func TestProcess(t *testing.T) {
 	t.Parallel()
 	b := up(t, 3, 0, nil)
@@ -243,6 +245,7 @@ func TestProcess(t *testing.T) {
 	}
 }
 
+//test:needs labs
 func TestForceNewCluster(t *testing.T) {
 	t.Parallel()
 	b := up(t, 2, 1, nil)
@@ -273,6 +276,8 @@ func TestForceNewCluster(t *testing.T) {
 }
 
 // A single member on a loopback URL becomes one that others can join.
+//
+//test:needs labs
 func TestLoopbackMember(t *testing.T) {
 	t.Parallel()
 	b := up(t, 1, 1, func(s *lab.Spec) { s.Peers = "loopback" })
@@ -293,6 +298,7 @@ func TestLoopbackMember(t *testing.T) {
 	b.Has(t, "a", "b")
 }
 
+//test:needs labs
 func TestWatchAndWait(t *testing.T) {
 	t.Parallel()
 	b := up(t, 1, 0, nil)

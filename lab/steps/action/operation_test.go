@@ -32,6 +32,7 @@ func (b *bench) files(t *testing.T, m *lab.Node) string {
 // quickly lets etcd change its members without five seconds of connection.
 func quickly(s *lab.Spec) { s.Flags = map[string]string{"strict-reconfig-check": "false"} }
 
+//test:needs labs
 func TestOperations(t *testing.T) {
 	t.Parallel()
 	b := up(t, 3, 1, quickly)
@@ -145,6 +146,8 @@ func cutAt(t *testing.T, b *bench, step string, v *action.Operation, args ...str
 }
 
 // One by one: restarts, and space.
+//
+//test:needs labs
 func TestOneByOne(t *testing.T) {
 	t.Parallel()
 	b := up(t, 3, 0, func(s *lab.Spec) { s.Quota = 16 << 20 })

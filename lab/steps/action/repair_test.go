@@ -85,6 +85,7 @@ func (b *bench) reads(t *testing.T, key, want string, through ...string) {
 	}
 }
 
+//test:needs labs
 func TestRepair(t *testing.T) {
 	t.Parallel()
 	b := up(t, 3, 1, calmly)
@@ -159,6 +160,8 @@ func TestRepair(t *testing.T) {
 
 // All three members have different data, so the user has to say which are wrong. A
 // member still votes for its own removal.
+//
+//test:needs labs
 func TestRepairWithoutMajority(t *testing.T) {
 	t.Parallel()
 	b := up(t, 3, 0, calmly)

@@ -9,6 +9,8 @@ import (
 
 // The parts of a restore by hand, on the smallest lab there is. The operation is tested
 // in lab/recovery.
+//
+//test:needs labs
 func TestRestoreActions(t *testing.T) {
 	t.Parallel()
 	b := up(t, 1, 0, nil)

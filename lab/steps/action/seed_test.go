@@ -11,6 +11,7 @@ import (
 	"github.com/etcdrill/etcdrill/lab/steps/action"
 )
 
+//test:needs labs
 func TestSeedMayFailOnlyForTheQuota(t *testing.T) {
 	t.Parallel()
 	b := up(t, 1, 0, func(s *lab.Spec) { s.Quota = 4 << 20 })

@@ -1,56 +1,66 @@
 package check_test
 
 import (
-	"crypto/tls"
-	"crypto/x509"
+	"context"
 	"errors"
 	"fmt"
+	"net"
 	"net/http"
 	"net/http/httptest"
 	"strings"
 	"testing"
+	"testing/synctest"
 
 	"github.com/etcdrill/etcdrill/fixtures/testenv"
 	"github.com/etcdrill/etcdrill/lab"
 	"github.com/etcdrill/etcdrill/lab/steps/check"
 )
 
+// apiHost reaches a server in memory, so that a test can run on a fake clock.
+type apiHost struct {
+	lab.Host
+	transport *http.Transport
+}
+
+func (h apiHost) Dial(ctx context.Context, address string) (net.Conn, error) {
+	return h.transport.DialContext(ctx, "tcp", address)
+}
+
 // newLab is a lab with an API server that answers as do says, on node m1, and a worker.
 func newLab(t *testing.T, do http.HandlerFunc) *lab.Env {
-	s := httptest.NewTLSServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+	s := httptest.NewTestServer(t, http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if !strings.HasPrefix(r.URL.Path, "/readyz") {
 			do(w, r)
 		}
 	}))
-	t.Cleanup(s.Close)
-	trust := x509.NewCertPool()
-	trust.AddCert(s.Certificate())
-	c := &lab.Cluster{Nodes: []*lab.Node{{Name: "m1", Host: testenv.Host{Address: "10.0.0.1"}}}}
+	host := apiHost{testenv.Host{Address: "10.0.0.1"}, s.Client().Transport.(*http.Transport)}
+	c := &lab.Cluster{Nodes: []*lab.Node{{Name: "m1", Host: host}}}
 	c.Others = []*lab.Node{{Name: "w1", Host: testenv.Host{Address: "10.0.0.2"}}}
 	for _, m := range c.AllNodes() {
 		m.Others = append(m.Others, &lab.Process{Node: m, Name: lab.ProgramKubelet})
 	}
 	m1 := c.Nodes[0]
-	m1.Others = append(m1.Others, &lab.Process{Node: m1, Name: lab.ProgramAPIServer, URLs: []string{s.URL}, TLS: &tls.Config{RootCAs: trust}})
+	m1.Others = append(m1.Others, &lab.Process{Node: m1, Name: lab.ProgramAPIServer, URLs: []string{s.URL}})
 	return &lab.Env{Cluster: c}
 }
 
 // A lease that can't be read any more is not abandoned: the check could not look.
 func TestLeaseUnread(t *testing.T) {
-	t.Parallel()
-	reads := 0
-	e := newLab(t, func(w http.ResponseWriter, _ *http.Request) {
-		if reads++; reads > 1 {
-			w.WriteHeader(http.StatusInternalServerError)
-			return
+	synctest.Test(t, func(t *testing.T) {
+		reads := 0
+		e := newLab(t, func(w http.ResponseWriter, _ *http.Request) {
+			if reads++; reads > 1 {
+				w.WriteHeader(http.StatusInternalServerError)
+				return
+			}
+			fmt.Fprint(w, `{"spec": {"holderIdentity": "m1", "renewTime": "2026-12-17T12:00:00Z"}}`)
+		})
+		err := (&check.APILease{Name: "kube-scheduler", Abandoned: true}).Holds(t.Context(), e)
+		var f *lab.Failure
+		if err == nil || errors.As(err, &f) || !strings.Contains(err.Error(), "could not tell") {
+			t.Errorf("a lease that can't be read: %v, want that the check could not tell", err)
 		}
-		fmt.Fprint(w, `{"spec": {"holderIdentity": "m1", "renewTime": "2026-12-17T12:00:00Z"}}`)
 	})
-	err := (&check.APILease{Name: "kube-scheduler", Abandoned: true}).Holds(t.Context(), e)
-	var f *lab.Failure
-	if err == nil || errors.As(err, &f) || !strings.Contains(err.Error(), "could not tell") {
-		t.Errorf("a lease that can't be read: %v, want that the check could not tell", err)
-	}
 }
 
 // Each check holds, fails, or says that it could not look.

@@ -68,6 +68,7 @@ func serveBrokenAPI(w http.ResponseWriter, r *http.Request) {
 func addAPIServer(t *testing.T, m *lab.Node, serve http.HandlerFunc) {
 	p, err := newLab(t, serve).Nodes[0].Process(lab.ProgramAPIServer)
 	must(t, err)
+	m.Host = apiHost{m.Host, p.Node.Host.(apiHost).transport}
 	p.Node = m
 	m.Others = append(m.Others, p)
 }

@@ -57,16 +57,30 @@ func listStories() map[string][]scene {
 func TestEachArgumentDecidesTheVerdict(t *testing.T) {
 	t.Parallel()
 	for name, scenes := range listStories() {
-		t.Run(name, func(t *testing.T) {
-			t.Parallel()
-			s := &stage{bench: &bench{Lab: &labtest.Lab{}}, values: map[string]string{}}
-			for _, one := range scenes {
-				one.setUp(t, s)
-				for _, p := range one.pairs {
-					t.Run(one.name+"/"+p.step+"/"+p.key, func(t *testing.T) { s.try(t, p) })
-				}
-			}
-		})
+		if !slices.Contains(listStoriesOnLabs(), name) {
+			t.Run(name, func(t *testing.T) { playStory(t, scenes) })
+		}
+	}
+}
+
+//test:needs labs
+func TestEachArgumentDecidesTheVerdictOnLabs(t *testing.T) {
+	t.Parallel()
+	for _, name := range listStoriesOnLabs() {
+		t.Run(name, func(t *testing.T) { playStory(t, listStories()[name]) })
+	}
+}
+
+func listStoriesOnLabs() []string { return []string{"etcd", "game day", "learner"} }
+
+func playStory(t *testing.T, scenes []scene) {
+	t.Parallel()
+	s := &stage{bench: &bench{Lab: &labtest.Lab{}}, values: map[string]string{}}
+	for _, one := range scenes {
+		one.setUp(t, s)
+		for _, p := range one.pairs {
+			t.Run(one.name+"/"+p.step+"/"+p.key, func(t *testing.T) { s.try(t, p) })
+		}
 	}
 }
 

@@ -8,6 +8,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/etcdrill/etcdrill/fixtures/testenv"
 	"github.com/etcdrill/etcdrill/lab"
 	"github.com/etcdrill/etcdrill/lab/base/pki"
 	"github.com/etcdrill/etcdrill/lab/etcd"
@@ -15,10 +16,9 @@ import (
 	"github.com/etcdrill/etcdrill/lab/steps/check"
 )
 
+//test:needs labs
 func TestCertificates(t *testing.T) {
-	if testing.Short() {
-		t.Skip("starts etcd")
-	}
+	testenv.SkipIfQuick(t)
 	t.Parallel()
 	b := up(t, 2, 0, nil)
 	m1 := b.Nodes[0]

@@ -23,6 +23,7 @@ func newLearnerScene() scene {
 	}}
 }
 
+//test:needs labs
 func TestMembershipNeedsTheListOfEveryVoter(t *testing.T) {
 	t.Parallel()
 	b := up(t, 3, 0, nil)

@@ -20,6 +20,8 @@ import (
 
 // One cluster goes through health, a lost leader, a lost quorum and back, and
 // every check is asked both ways at each station.
+//
+//test:needs labs
 func TestQuorumStory(t *testing.T) {
 	t.Parallel()
 	b := up(t, 3, 1, nil)
@@ -192,6 +194,7 @@ func TestQuorumStory(t *testing.T) {
 	})
 }
 
+//test:needs labs
 func TestWatchAndLease(t *testing.T) {
 	t.Parallel()
 	b := up(t, 1, 0, nil)
@@ -249,6 +252,7 @@ func TestWatchAndLease(t *testing.T) {
 	b.fails(t, "want alive", &check.Lease{}, "name=short", "at-least=1s")
 }
 
+//test:needs labs
 func TestAlarm(t *testing.T) {
 	t.Parallel()
 	b := up(t, 2, 0, func(s *lab.Spec) { s.Quota = 4 << 20 })
@@ -280,6 +284,8 @@ func TestAlarm(t *testing.T) {
 // The database of a stopped follower is changed. It starts, and only a comparison of the data
 // shows it: first the last write is missing, so that only the revision differs, then one value is
 // another one.
+//
+//test:needs labs
 func TestDivergence(t *testing.T) {
 	t.Parallel()
 	b := up(t, 3, 0, nil)

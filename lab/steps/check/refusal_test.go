@@ -7,6 +7,7 @@ import (
 	"net/http"
 	"sync/atomic"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
@@ -114,20 +115,21 @@ func TestALostRequestDoesNotUseUpWithin(t *testing.T) {
 }
 
 func TestAnElectionIsNoRefusalByKubernetes(t *testing.T) {
-	t.Parallel()
-	for step, want := range map[string]lab.Verdict{"api refused=true": lab.Fail, "api-secrets unreadable=true": lab.Error} {
-		s := newFakeStage(t, newStatuses("m2", 3))
-		s.Spec.Election = time.Minute
-		var isElected atomic.Bool
-		addAPIServer(t, s.Nodes[0], func(w http.ResponseWriter, r *http.Request) {
-			if !isElected.Swap(true) {
-				http.Error(w, `{"message": "etcdserver: leader changed"}`, http.StatusInternalServerError)
-				return
+	synctest.Test(t, func(t *testing.T) {
+		for step, want := range map[string]lab.Verdict{"api refused=true": lab.Fail, "api-secrets unreadable=true": lab.Error} {
+			s := newFakeStage(t, newStatuses("m2", 3))
+			s.Spec.Election = time.Minute
+			var isElected atomic.Bool
+			addAPIServer(t, s.Nodes[0], func(w http.ResponseWriter, r *http.Request) {
+				if !isElected.Swap(true) {
+					http.Error(w, `{"message": "etcdserver: leader changed"}`, http.StatusInternalServerError)
+					return
+				}
+				serveWorkingAPI(w, r)
+			})
+			if err := s.call(t, step); lab.VerdictOf(err) != want {
+				t.Errorf("%s: got %v, want %s", step, err, want)
 			}
-			serveWorkingAPI(w, r)
-		})
-		if err := s.call(t, step); lab.VerdictOf(err) != want {
-			t.Errorf("%s: got %v, want %s", step, err, want)
 		}
-	}
+	})
 }

@@ -10,6 +10,7 @@ import (
 	"github.com/etcdrill/etcdrill/lab/steps/check"
 )
 
+//test:needs labs
 func TestSnapshotAndFile(t *testing.T) {
 	t.Parallel()
 	b := up(t, 1, 0, nil)

@@ -8,6 +8,8 @@ import (
 )
 
 // Actions check something too, if they have refused or says.
+//
+//test:needs labs
 func TestAnActionIsRefusedOnlyIfItFails(t *testing.T) {
 	t.Parallel()
 	b := up(t, 2, 0, nil)

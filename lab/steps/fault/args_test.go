@@ -86,6 +86,8 @@ func TestValid(t *testing.T) {
 }
 
 // What cannot be broken is refused, and left alone.
+//
+//test:needs labs
 func TestRefused(t *testing.T) {
 	s := spec(3, 1)
 	s.Quota = 0

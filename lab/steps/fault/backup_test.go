@@ -13,6 +13,7 @@ import (
 	"github.com/etcdrill/etcdrill/lab/steps/fault"
 )
 
+//test:needs labs
 func TestBackup(t *testing.T) {
 	t.Parallel()
 	b := newBed(t, spec(1, 0))

@@ -11,6 +11,7 @@ import (
 	"github.com/etcdrill/etcdrill/lab/steps/fault"
 )
 
+//test:needs labs
 func TestCertificates(t *testing.T) {
 	t.Parallel()
 	b := newBed(t, spec(3, 0))
@@ -66,6 +67,8 @@ func TestCertificates(t *testing.T) {
 }
 
 // What was renewed while the fault was active stays after it is healed.
+//
+//test:needs labs
 func TestRenewedCertificateStays(t *testing.T) {
 	t.Parallel()
 	b := newBed(t, spec(1, 0))
@@ -94,6 +97,7 @@ func TestRenewedCertificateStays(t *testing.T) {
 	b.ready(1)
 }
 
+//test:needs labs
 func TestNoCertificates(t *testing.T) {
 	t.Parallel()
 	s := spec(1, 0)

@@ -13,6 +13,7 @@ import (
 	"github.com/etcdrill/etcdrill/lab/steps/fault"
 )
 
+//test:needs labs
 func TestDNS(t *testing.T) {
 	t.Parallel()
 	s := spec(1, 1)

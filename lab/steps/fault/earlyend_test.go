@@ -34,6 +34,7 @@ func awaitEnd(t *testing.T, f lab.Fault, e *lab.Env) {
 	})
 }
 
+//test:needs labs
 func TestFaultsNoticeTheirEnd(t *testing.T) {
 	t.Parallel()
 	b := newBed(t, spec(3, 0))
@@ -65,6 +66,7 @@ func TestFaultsNoticeTheirEnd(t *testing.T) {
 	}
 }
 
+//test:needs labs
 func TestDiskFaultsSurviveARestart(t *testing.T) {
 	t.Parallel()
 	b := newBed(t, spec(1, 0))
@@ -87,6 +89,7 @@ func TestDiskFaultsSurviveARestart(t *testing.T) {
 	}
 }
 
+//test:needs labs
 func TestWALOutsideTheDataDirectoryIsNotCalledGone(t *testing.T) {
 	t.Parallel()
 	b := newBed(t, spec(1, 0))

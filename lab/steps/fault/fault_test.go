@@ -43,6 +43,7 @@ func (b *bed) lives(n int, all ...life) {
 	}
 }
 
+//test:needs labs
 func TestProcesses(t *testing.T) {
 	t.Parallel()
 	b := newBed(t, spec(3, 0))
@@ -72,6 +73,8 @@ func TestProcesses(t *testing.T) {
 
 // Where hosts start their members again, what a fault killed stays dead, unless
 // it is to be seen alive again.
+//
+//test:needs labs
 func TestRevived(t *testing.T) {
 	t.Parallel()
 	s := spec(3, 0)
@@ -102,6 +105,8 @@ func TestRevived(t *testing.T) {
 
 // A single member that is started again without data founds an empty cluster. Healing brings the
 // old one back.
+//
+//test:needs labs
 func TestRevivedWithoutData(t *testing.T) {
 	t.Parallel()
 	s := spec(1, 0)
@@ -172,6 +177,7 @@ func (b *bed) serves(t *testing.T, name string) {
 	})
 }
 
+//test:needs labs
 func TestFiles(t *testing.T) {
 	t.Parallel()
 	b := newBed(t, spec(3, 0))
@@ -216,6 +222,7 @@ func TestFiles(t *testing.T) {
 	}
 }
 
+//test:needs labs
 func TestLinks(t *testing.T) {
 	t.Parallel()
 	b := newBed(t, spec(5, 0))
@@ -266,6 +273,8 @@ func TestLinks(t *testing.T) {
 }
 
 // Each fault sees its own effect inside another one, and heals only that.
+//
+//test:needs labs
 func TestNested(t *testing.T) {
 	t.Parallel()
 	b := newBed(t, spec(3, 0))
@@ -295,6 +304,7 @@ func (b *bed) leader(e *lab.Env) *lab.Node {
 	return b.member(s.Name)
 }
 
+//test:needs labs
 func TestDisks(t *testing.T) {
 	t.Parallel()
 	b := newBed(t, spec(3, 0))
@@ -319,6 +329,7 @@ func TestDisks(t *testing.T) {
 	)
 }
 
+//test:needs labs
 func TestStore(t *testing.T) {
 	t.Parallel()
 	b := newBed(t, spec(3, 0))

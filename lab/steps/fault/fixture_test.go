@@ -36,9 +36,7 @@ type bed struct {
 // newBed brings a lab up for one test.
 func newBed(t *testing.T, spec lab.Spec) *bed {
 	t.Helper()
-	if testing.Short() {
-		t.Skip("starts etcd")
-	}
+	testenv.SkipIfQuick(t)
 	l := labtest.Up(t, spec.Members, spec.Spares, func(s *lab.Spec) { *s = spec })
 	return &bed{t: t, Cluster: l.Cluster, look: l.Observe}
 }

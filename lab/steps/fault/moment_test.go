@@ -11,6 +11,7 @@ import (
 	"github.com/etcdrill/etcdrill/lab/steps/fault"
 )
 
+//test:needs labs
 func TestWatch(t *testing.T) {
 	b := newBed(t, spec(1, 0))
 	defragment := func() {

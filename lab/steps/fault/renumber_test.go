@@ -19,6 +19,8 @@ func (h fixedHost) Run(ctx context.Context, c lab.Cmd) (lab.Output, error) {
 }
 
 // A member that was killed is no evidence that its address is gone.
+//
+//test:needs labs
 func TestRenumberWithoutEffect(t *testing.T) {
 	t.Parallel()
 	b := newBed(t, spec(1, 0))

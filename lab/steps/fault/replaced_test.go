@@ -74,6 +74,8 @@ func (b *bed) same(t *testing.T, nodes ...*lab.Node) {
 
 // What a drill replaces, a fault must not bring back: two lives of one member
 // never mix.
+//
+//test:needs labs
 func TestReplaced(t *testing.T) {
 	t.Parallel()
 	all := newBed(t, spec(3, 0))

@@ -31,6 +31,7 @@ func (b *bed) begin(f lab.Fault, e *lab.Env) (heal func()) {
 
 func named(text string, names ...string) lab.Selector { return lab.Selector{Text: text, Names: names} }
 
+//test:needs labs
 func TestASiteThatIsCutOffKeepsItsInnerLinks(t *testing.T) {
 	t.Parallel()
 	s := spec(3, 0)
@@ -55,6 +56,7 @@ func TestASiteThatIsCutOffKeepsItsInnerLinks(t *testing.T) {
 	}
 }
 
+//test:needs labs
 func TestAConnectionToADeadHostHangsUntilItBoots(t *testing.T) {
 	t.Parallel()
 	b := newBed(t, spec(1, 0))
@@ -87,6 +89,7 @@ func TestAConnectionToADeadHostHangsUntilItBoots(t *testing.T) {
 	awaitEnd(t, f, e)
 }
 
+//test:needs labs
 func TestListsAndTheLimitsOfAContainer(t *testing.T) {
 	t.Parallel()
 	b := newBed(t, spec(1, 0))

@@ -12,6 +12,7 @@ import (
 	"github.com/etcdrill/etcdrill/lab/steps/fault"
 )
 
+//test:needs labs
 func TestSnapshot(t *testing.T) {
 	t.Parallel()
 	b := newBed(t, spec(1, 0))

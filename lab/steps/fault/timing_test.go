@@ -12,6 +12,8 @@ import (
 )
 
 // None of these faults could be proved within the test's time by waiting for a delayed call or message.
+//
+//test:needs labs
 func TestAFaultThatEndsSoonIsProvedWithoutWaitingForItsDelay(t *testing.T) {
 	t.Parallel()
 	b := newBed(t, spec(2, 0))

@@ -13,6 +13,8 @@ import (
 
 // Writes wait in a paused member while their clients give up, the load ends and its
 // keys are removed. They don't appear in the cluster later.
+//
+//test:needs labs
 func TestAdoptedClusterKeepsNoKeys(t *testing.T) {
 	c := up(t, 3, nil)
 	c.Spec.Adopt = &lab.Adopt{Name: "prod", Confirmed: "prod"}

@@ -112,6 +112,7 @@ func isPaced(interval time.Duration) func(observed) bool {
 	}
 }
 
+//test:needs labs
 func TestEachKeyOfLoadHasItsEffect(t *testing.T) {
 	c := up(t, 1, nil)
 	// A second name for the member shows where requests go, and no election can disturb the test.
@@ -161,6 +162,7 @@ func TestEachKeyOfLoadHasItsEffect(t *testing.T) {
 	}
 }
 
+//test:needs labs
 func TestProbesOutwaitTheClientsUnlessTimeoutIsWritten(t *testing.T) {
 	c := up(t, 1, nil)
 	pause := func() {
@@ -177,6 +179,7 @@ func TestProbesOutwaitTheClientsUnlessTimeoutIsWritten(t *testing.T) {
 	}
 }
 
+//test:needs labs
 func TestRefusedClientsBackOffAndAreAnError(t *testing.T) {
 	c := up(t, 1, map[string]string{"max-request-bytes": "1024"})
 	o := observe(t, c, "clients: 1, size: 2KiB, reads: 0, deletes: 0, txns: 0, backoff: 100ms, timeout: 1m", 4, nil)
@@ -188,6 +191,7 @@ func TestRefusedClientsBackOffAndAreAnError(t *testing.T) {
 	}
 }
 
+//test:needs labs
 func TestValuesUpToTheLimitOfEtcdWork(t *testing.T) {
 	o := observe(t, up(t, 1, nil), "clients: 1, keys: 8, size: 1535KiB, reads: 0, deletes: 0, txns: 0.5, timeout: 1m", 24, nil)
 	if o.report.Verdict != lab.Pass || !hasSizes(1535<<10)(o) {

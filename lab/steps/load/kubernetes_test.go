@@ -62,6 +62,8 @@ func serveConfigMaps(t *testing.T, cli *clientv3.Client) *lab.Node {
 
 // Clients of Kubernetes use API servers, wherever these run. etcd is probed beside them,
 // and what its probes write is neither judged nor an object of Kubernetes.
+//
+//test:needs labs
 func TestKubernetesAndEtcd(t *testing.T) {
 	c := up(t, 1, nil)
 	c.Others = []*lab.Node{serveConfigMaps(t, labtest.Connect(t, c.Cluster))}

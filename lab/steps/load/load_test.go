@@ -43,6 +43,8 @@ func stop(t testing.TB, l lab.Load) {
 
 // What a healthy member acknowledged must be complete in the record: each
 // write once as an operation and once as an event, and in the final read.
+//
+//test:needs labs
 func TestRecordIsWhole(t *testing.T) {
 	c := up(t, 1, nil)
 	r := newRecord(t)
@@ -142,6 +144,8 @@ func TestRecordIsWhole(t *testing.T) {
 // A crash makes writes unknown and members unreachable; the record must still
 // tell the truth about every acknowledged write, and the watcher of the
 // crashed member must go on where it was.
+//
+//test:needs labs
 func TestLeaderCrash(t *testing.T) {
 	c := up(t, 3, nil)
 	r := newRecord(t)
@@ -215,6 +219,8 @@ func TestLeaderCrash(t *testing.T) {
 }
 
 // A write through a paused member is not refused: it hangs, and may happen.
+//
+//test:needs labs
 func TestPausedMemberIsUnknown(t *testing.T) {
 	c := up(t, 1, nil)
 	s := spec()
@@ -250,6 +256,8 @@ func TestPausedMemberIsUnknown(t *testing.T) {
 
 // A spare host takes part once a member votes there, and its watcher sees
 // everything from the beginning.
+//
+//test:needs labs
 func TestSpareJoins(t *testing.T) {
 	c := up(t, 2, nil)
 	c.Spec.Members = 1 // what the drill says; that the second is up already is its luck
@@ -277,6 +285,8 @@ func TestSpareJoins(t *testing.T) {
 
 // At the end of a drill no member may answer. Then the record says that the load could
 // not look, and Stop says so too.
+//
+//test:needs labs
 func TestNobodyAnswersInTheEnd(t *testing.T) {
 	c := up(t, 1, nil)
 	r := newRecord(t)
@@ -324,6 +334,8 @@ func TestStartRefuses(t *testing.T) {
 
 // A watcher whose next revision was compacted away says so and goes on with
 // what is left; the judge takes that for an explanation.
+//
+//test:needs labs
 func TestWatchAcrossCompaction(t *testing.T) {
 	c := up(t, 3, nil)
 	r := newRecord(t)
@@ -358,6 +370,8 @@ func TestWatchAcrossCompaction(t *testing.T) {
 
 // When the quota is used up, no write is acknowledged. The first ones may have been applied, and
 // only the others are refused. Reads go on.
+//
+//test:needs labs
 func TestFullDatabaseRefusesWhatItHasNotApplied(t *testing.T) {
 	c := up(t, 1, map[string]string{"quota-backend-bytes": "2097152"})
 	s := spec()
@@ -404,6 +418,8 @@ func TestFullDatabaseRefusesWhatItHasNotApplied(t *testing.T) {
 }
 
 // Many clients share few connections, and all of them come to work.
+//
+//test:needs labs
 func TestThousandClients(t *testing.T) {
 	c := up(t, 3, nil)
 	s := spec()
@@ -427,6 +443,7 @@ func TestThousandClients(t *testing.T) {
 	}
 }
 
+//test:needs labs
 func TestBalancedClientsLogInAgainWhenTheirTokenIsRefused(t *testing.T) {
 	c := up(t, 1, map[string]string{"bcrypt-cost": "4"})
 	testenv.Must(t, labtest.EnableAuth(t.Context(), labtest.Connect(t, c.Cluster), "secret"))

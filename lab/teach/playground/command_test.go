@@ -30,7 +30,8 @@ type player struct {
 func play(t *testing.T) *player {
 	t.Helper()
 	binary := os.Getenv("ETCDRILL_BINARY")
-	if binary == "" || testing.Short() {
+	testenv.SkipIfQuick(t)
+	if binary == "" {
 		t.Skip("it runs the command: see `make test-labs`")
 	}
 	p := &player{t: t, ctx: testenv.Within(t, 10*time.Minute), home: t.TempDir()}
@@ -78,6 +79,7 @@ func (p *player) save() (file, text string) {
 	return file, string(saved)
 }
 
+//test:needs labs
 func TestAPlaygroundShowsOnlyItsOwnDataAndEndsWithTheCommand(t *testing.T) {
 	p := play(t)
 	for _, id := range []string{"", "heal/m1-down", "exec/m1", "start-over/9", "member-promote/m1"} {

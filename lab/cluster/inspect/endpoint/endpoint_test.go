@@ -16,6 +16,7 @@ import (
 
 func TestMain(m *testing.M) { labtest.Main(m) }
 
+//test:needs labs
 func TestUnknownCANeedsSkipVerify(t *testing.T) {
 	b := labtest.Up(t, 1, 0, nil)
 	dir := pki.Dir(b.Cluster)

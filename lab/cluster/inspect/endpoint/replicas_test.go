@@ -24,6 +24,7 @@ func startReplica(t *testing.T, name string, keysAndValues ...string) *Replica {
 	return &Replica{Status: lab.Status{Name: name}, URL: "http://" + name + ".invalid:2379", Dial: dial}
 }
 
+//test:needs labs
 func TestReplicasThatDisagreeNeedAChoice(t *testing.T) {
 	full := startReplica(t, "full", "a", "1")
 	empty := startReplica(t, "empty")
@@ -56,6 +57,7 @@ func TestReplicasThatDisagreeNeedAChoice(t *testing.T) {
 	}
 }
 
+//test:needs labs
 func TestAFailedComparisonOfReplicasIsAProblem(t *testing.T) {
 	first := startReplica(t, "first", "a", "1")
 	bare := &lab.Cluster{Spec: lab.Spec{Adopt: &lab.Adopt{Direct: &lab.Direct{}}}}

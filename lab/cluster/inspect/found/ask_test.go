@@ -41,11 +41,11 @@ func read(t *testing.T, m *lab.Node) []found.Host {
 }
 
 // A server is asked with what there is on its host, whichever certificates it wants.
+//
+//test:needs labs
 func TestAsk(t *testing.T) {
 	t.Parallel()
-	if testing.Short() {
-		t.Skip("starts etcd")
-	}
+	testenv.SkipIfQuick(t)
 	for name, c := range map[string]struct {
 		tls    string
 		change func(s *found.Server)
@@ -78,11 +78,11 @@ func TestAsk(t *testing.T) {
 }
 
 // An answer that asks for a user proves that etcd serves. Its members are in its data.
+//
+//test:needs labs
 func TestAskForLogin(t *testing.T) {
 	t.Parallel()
-	if testing.Short() {
-		t.Skip("starts etcd")
-	}
+	testenv.SkipIfQuick(t)
 	l := labtest.Up(t, 1, 0, func(s *lab.Spec) { s.TLS = "off" })
 	l.Client(t, func(ctx context.Context, cli *clientv3.Client) error {
 		if _, err := cli.UserAdd(ctx, "root", "secret"); err != nil {
@@ -103,11 +103,10 @@ func TestAskForLogin(t *testing.T) {
 	}
 }
 
+//test:needs labs
 func TestMemberThatWasStartedWithoutItsWAL(t *testing.T) {
 	t.Parallel()
-	if testing.Short() {
-		t.Skip("starts etcd")
-	}
+	testenv.SkipIfQuick(t)
 	l := labtest.Up(t, 1, 0, nil)
 	m := l.Nodes[0]
 	hosts := read(t, m)

@@ -5,6 +5,7 @@ import (
 	"testing"
 
 	"github.com/etcdrill/etcdrill/drivers/local/labtest"
+	"github.com/etcdrill/etcdrill/fixtures/testenv"
 	"github.com/etcdrill/etcdrill/lab"
 	"github.com/etcdrill/etcdrill/lab/cluster/inspect/survey"
 	"github.com/etcdrill/etcdrill/lab/etcd"
@@ -24,11 +25,10 @@ func writeAndStop(t *testing.T, keys ...string) *lab.Node {
 	return l.Nodes[0]
 }
 
+//test:needs labs
 func TestCopyWithOtherWritesIsFoundBelowTheMembersRevision(t *testing.T) {
 	t.Parallel()
-	if testing.Short() {
-		t.Skip("starts etcd")
-	}
+	testenv.SkipIfQuick(t)
 	member := writeAndStop(t, "old", "second", "third")
 	for last, want := range map[string]bool{"second": false, "forgotten": true} {
 		aside := datadir.Place{Member: filepath.Join(writeAndStop(t, "old", last).Etcd.DataDir, "member")}

@@ -22,11 +22,11 @@ import (
 )
 
 // An etcd may make its own certificate, and it may speak HTTP at other URLs than gRPC.
+//
+//test:needs labs
 func TestAskOtherListeners(t *testing.T) {
 	t.Parallel()
-	if testing.Short() {
-		t.Skip("starts etcd")
-	}
+	testenv.SkipIfQuick(t)
 	m := labtest.Up(t, 1, 0, nil).Nodes[0]
 	issuer, err := pki.New(time.Hour)
 	if err != nil {

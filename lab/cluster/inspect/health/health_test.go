@@ -16,10 +16,9 @@ import (
 
 func TestMain(m *testing.M) { labtest.Main(m) }
 
+//test:needs labs
 func TestProofsCanFail(t *testing.T) {
-	if testing.Short() {
-		t.Skip("it starts a lab: make test-labs")
-	}
+	testenv.SkipIfQuick(t)
 	l, ctx := labtest.Up(t, 2, 0, nil), t.Context()
 	odd := l.Nodes[1]
 	_, err := etcd.Tool(ctx, l.Env, odd, "etcdctl", "put", "balance", "value-1000")

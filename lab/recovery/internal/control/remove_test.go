@@ -17,6 +17,7 @@ func exists(path string) bool {
 	return err == nil
 }
 
+//test:needs labs
 func TestRemovePathsSparesData(t *testing.T) {
 	t.Parallel()
 	b := labtest.Up(t, 1, 0, nil)
@@ -30,6 +31,7 @@ func TestRemovePathsSparesData(t *testing.T) {
 	}
 }
 
+//test:needs labs
 func TestClearRestoredKeepsWhatClientsMayHaveWritten(t *testing.T) {
 	t.Parallel()
 	b := labtest.Up(t, 1, 0, nil)

@@ -1,4 +1,4 @@
-package triage
+package outcome
 
 import (
 	"path"
@@ -26,6 +26,21 @@ func (d damage) isStep(s lab.StepReport) bool {
 
 func (d damage) isExpectation(e lab.ExpectReport) bool {
 	return e.Verdict == lab.Fail && slices.Contains(d.terms, e.Measurement.Term)
+}
+
+func (d damage) isMissedSetup(s lab.StepReport) bool {
+	return s.Verdict == lab.Fail && slices.Contains(d.setup, s.Index)
+}
+
+// explains tells whether an expectation that didn't pass needs no other cause than the damage or a failed step.
+func (d damage) explains(e lab.ExpectReport) bool {
+	switch {
+	case e.Verdict == lab.Error: // it was not measured
+		return true
+	case e.Verdict == lab.Inconclusive: // a cluster that is left broken can't be measured to the end
+		return d.step != "" || d.terms != nil
+	}
+	return d.isExpectation(e) || slices.Contains(d.also, e.Measurement.Term)
 }
 
 // listDamage has an entry for each shipped drill that shows damage, and for each drill of a known

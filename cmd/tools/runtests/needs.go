@@ -104,9 +104,17 @@ func (res *results) checkRan(chosen []testID, all bool) (err error) {
 func (res *results) checkClaimed(n needs) (err error) {
 	for _, id := range res.order {
 		top, _, _ := strings.Cut(id.name, "/")
-		why := strings.ReplaceAll(res.tests[id].output.String(), "make test-labs", "")
+		if res.tests[id].action != "skip" {
+			continue
+		}
+
+		why := res.tests[id].output.String()
+		words := n[testID{id.pkg, top}]
 		waits := strings.Contains(why, "make test-") || id.name == top && strings.Contains(why, "ALL=1")
-		if res.tests[id].action == "skip" && waits && n[testID{id.pkg, top}] == nil {
+		switch {
+		case strings.Contains(why, "make test-labs") && !slices.Contains(words, "labs"):
+			err = errors.Join(err, fmt.Errorf("%s waits for make test-labs: write `%slabs` above it", id, directive))
+		case waits && words == nil:
 			err = errors.Join(err, fmt.Errorf("%s runs nowhere: it is skipped, and has no %sline", id, directive))
 		}
 	}

@@ -42,6 +42,7 @@ func TestNoTestDropsOut(t *testing.T) {
 		"skipped with ALL":    {skipped("ALL=1 runs it").checkRan(marked.find("vm", true), true), true},
 		"not chosen":          {skipped("no QEMU").checkRan(marked.find("vm", false), false), false},
 		"without a directive": {skipped("make test-docker runs it").checkClaimed(nil), true},
+		"not in test-labs":    {skipped("make test-labs runs it").checkClaimed(marked), true},
 		"with one":            {skipped("make test-docker runs it").checkClaimed(marked), false},
 	} {
 		if (c.err != nil) != c.fails {
