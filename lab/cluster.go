@@ -440,7 +440,7 @@ func ResolveSelector(role string, look []Status, r *rand.Rand) ([]string, error)
 		return some(up)
 	}
 	var names []string
-	for _, n := range strings.Split(role, ",") {
+	for n := range strings.SplitSeq(role, ",") {
 		n = strings.TrimSpace(n)
 		if !slices.ContainsFunc(look, func(s Status) bool { return s.Name == n }) {
 			return nil, explainUnknownNode(n, look)

@@ -59,7 +59,7 @@ func TestFaultRows(t *testing.T) {
 	r.Faults = append(r.Faults, r.Faults[0]) // a repeat
 	measureOutages(r)
 	judge.Upgrade(r)
-	elected := lab.Measurement{Quantity: lab.Quantity{Term: "new-leader", Period: "first"}, AtLeast: 1.27, AtMost: new(1.27)}
+	elected := lab.Measurement{Term: "new-leader", Period: "first", AtLeast: 1.27, AtMost: new(1.27)}
 	r.Measurements = append(r.Measurements, elected)
 	outages := newOutageTable(r, (&page{saved: open(sample.save(t), r)}).wantedOutage)
 	var b strings.Builder

@@ -88,7 +88,7 @@ type failureBar struct {
 func listFailureBars(r *lab.Report) (bars []failureBar) {
 	add := func(text string, x *lab.Explanation) {
 		if x != nil && len(bars) < mostNotes {
-			bars = append(bars, failureBar{Span: lab.Span{Start: x.Start, End: x.End}, Text: oneLine(text)})
+			bars = append(bars, failureBar{Start: x.Start, End: x.End, Text: oneLine(text)})
 		}
 	}
 	for _, s := range r.Steps {

@@ -118,7 +118,7 @@ func graphFailures(s *saved, buckets series) metrics.Graph {
 			counts[r.Member][i].Failed++
 		}
 	}
-	g := metrics.Graph{Metric: metrics.Metric{Title: "Failed requests"}, Kind: metrics.Rate, Points: map[string][]metrics.Point{}}
+	g := metrics.Graph{Title: "Failed requests", Kind: metrics.Rate, Points: map[string][]metrics.Point{}}
 	for _, member := range slices.Sorted(maps.Keys(counts)) {
 		for i, count := range counts[member] {
 			from := buckets.From + float64(i)*buckets.Width

@@ -7,7 +7,7 @@ import (
 )
 
 func TestFailedCallsThatNoOutageExplainsGetASentence(t *testing.T) {
-	r := &lab.Report{LongestOutages: lab.LongestOutages{EtcdNoWrites: &lab.OutageLength{}}}
+	r := &lab.Report{EtcdNoWrites: &lab.OutageLength{}}
 	for name, c := range map[string]struct {
 		failed int
 		outage float64

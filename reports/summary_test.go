@@ -32,7 +32,7 @@ func TestTextFromDrillsStaysTextInSummaries(t *testing.T) {
 	for range 2 {
 		r := &lab.Report{Drill: attack, Title: attack, Reason: "::warning::" + secret, Verdict: lab.Fail, Repeat: []string{secret}}
 		r.Environment = map[string]string{results.KeyVariant: secret, results.KeyFile: "a,line=9::b.yaml"}
-		r.Faults = []lab.FaultReport{{Name: attack, LongestOutages: lab.LongestOutages{NoWrites: &lab.OutageLength{AtLeast: 1}}}}
+		r.Faults = []lab.FaultReport{{Name: attack, NoWrites: &lab.OutageLength{AtLeast: 1}}}
 		in.Runs = append(in.Runs, results.NewRun("", Clean(r)))
 	}
 	result := results.New(in)
@@ -139,7 +139,7 @@ func TestSummaryOfAFailedJobNeverBeginsWithPass(t *testing.T) {
 }
 
 func newCrash(outage float64) lab.FaultReport {
-	return lab.FaultReport{Name: "crash", LongestOutages: lab.LongestOutages{NoWrites: &lab.OutageLength{AtLeast: outage, AtMost: &outage}}}
+	return lab.FaultReport{Name: "crash", NoWrites: &lab.OutageLength{AtLeast: outage, AtMost: &outage}}
 }
 
 func TestComparisonOnTheScreen(t *testing.T) {

@@ -17,8 +17,8 @@ func newLatencyRuns(count int, variant string, latency float64) (runs []*results
 		value := latency * (1 + float64(i)/100)
 		r := &lab.Report{Drill: "put", Verdict: lab.Pass, Environment: map[string]string{results.KeyVariant: variant}}
 		r.Measurements = []lab.Measurement{
-			{Quantity: lab.Quantity{Term: "memory"}, AtLeast: 1 << 20, AtMost: new(float64(1 << 20))},
-			{Quantity: lab.Quantity{Term: "latency", Percentile: "max"}, AtLeast: value, AtMost: &value, IsExpected: true},
+			{Term: "memory", AtLeast: 1 << 20, AtMost: new(float64(1 << 20))},
+			{Term: "latency", Percentile: "max", AtLeast: value, AtMost: &value, IsExpected: true},
 		}
 		runs = append(runs, results.NewRun("", r))
 	}
@@ -68,7 +68,7 @@ func TestSummaryKeepsTheErrorOfAStepAndTheOverload(t *testing.T) {
 	r := &lab.Report{Drill: "put", Verdict: lab.Fail, Reason: "acked > 9: measured 1"}
 	r.Steps = []lab.StepReport{{Index: "1", Kind: "check", Name: "metric", Verdict: lab.Error, Reason: "no such metric"}}
 	r.Expect = []lab.ExpectReport{{Text: "acked > 9", Measured: "1", Verdict: lab.Fail}}
-	r.Periods = []lab.Period{{Name: "crash", Kind: lab.PeriodFault, Figures: lab.Figures{Overload: "its CPUs were 97% busy"}}}
+	r.Periods = []lab.Period{{Name: "crash", Kind: lab.PeriodFault, Overload: "its CPUs were 97% busy"}}
 	for format, text := range renderSummary(t, results.Input{Runs: []*results.Run{results.NewRun("", r)}}) {
 		for _, want := range []string{"error in check metric: no such metric", "overloaded in 1 of 1 run of put", "97% busy"} {
 			if !strings.Contains(text, want) {
@@ -81,7 +81,7 @@ func TestSummaryKeepsTheErrorOfAStepAndTheOverload(t *testing.T) {
 func TestEachExpectedTermIsExportedWithItsBounds(t *testing.T) {
 	r := &lab.Report{Drill: "put", Verdict: lab.Pass}
 	for _, term := range lab.ListTerms() {
-		m := lab.Measurement{Quantity: lab.Quantity{Term: term.Name}, AtLeast: 0.25, AtMost: new(3.0), IsExpected: true}
+		m := lab.Measurement{Term: term.Name, AtLeast: 0.25, AtMost: new(3.0), IsExpected: true}
 		r.Measurements = append(r.Measurements, m)
 	}
 	var table strings.Builder

@@ -89,7 +89,7 @@ func judgeEachTerm(t *testing.T) *lab.Report {
 	for kind, at := range map[string]float64{lab.EventFault: 3, lab.EventActive: 3.1, lab.EventHeal: 6, lab.EventHealed: 6.1} {
 		s.add(at, lab.Event{Kind: kind, Fault: "dead", Name: "crash"})
 	}
-	s.add(3.9, lab.Event{Kind: lab.EventStatus, Host: "m2", Status: ptr(member("m2", "leader", 3))})
+	s.add(3.9, lab.Event{Kind: lab.EventStatus, Host: "m2", Status: new(member("m2", "leader", 3))})
 	s.add(10, lab.Event{Kind: lab.EventEnd, Verdict: lab.Pass})
 	s.addAllSenders()
 	dir := s.save(t)

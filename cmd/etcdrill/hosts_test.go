@@ -141,7 +141,7 @@ func (b *backend) behindRelays(t *testing.T, hosts []*ssh.Host) (relays []*relay
 		m := h.Config()
 		r := newRelay(t, "tcp", login(h))
 		relays = append(relays, r)
-		for _, line := range strings.Split(readAll(t, m.Login.KnownHosts[0]), "\n") {
+		for line := range strings.SplitSeq(readAll(t, m.Login.KnownHosts[0]), "\n") {
 			if who, key, ok := strings.Cut(line, " "); ok && who == knownhosts.Normalize(login(h)) {
 				known += knownhosts.Normalize(r.addr()) + " " + key + "\n"
 			}

@@ -11,7 +11,6 @@ import (
 	"testing"
 	"time"
 
-	"github.com/etcdrill/etcdrill/drivers/internal/proxy"
 	"github.com/etcdrill/etcdrill/drivers/internal/rpc"
 	"github.com/etcdrill/etcdrill/fixtures/testenv"
 	"github.com/etcdrill/etcdrill/lab"
@@ -35,7 +34,7 @@ func TestClients(t *testing.T) {
 	start := func(own ...string) *rpc.Client {
 		c := Config{Patience: time.Second, Zone: zone}
 		for _, name := range []string{"m1", "m2"} {
-			h := Host{Host: proxy.Host{Name: name, Addr: "192.0.2." + name[1:]}}
+			h := Host{Name: name, Addr: "192.0.2." + name[1:]}
 			if slices.Contains(own, name) {
 				h.DNS, h.Front, h.SOCKS = "127.0.0.1:0", testenv.Listen(t), testenv.Listen(t)
 				h.Programs = map[string]Program{lab.ProgramEtcd: program{told}}
@@ -114,7 +113,7 @@ func TestClients(t *testing.T) {
 
 // Heal leaves no fault, and a part that fails ends the agent.
 func TestHeal(t *testing.T) {
-	a, err := New(Config{Hosts: []Host{{Host: proxy.Host{Name: "m1"}}, {Host: proxy.Host{Name: "m2"}}}})
+	a, err := New(Config{Hosts: []Host{{Name: "m1"}, {Name: "m2"}}})
 	testenv.Must(t, err)
 	testenv.Must(t, a.links.Set(t.Context(), "a", "m1", "m2", lab.Rule{Drop: true}))
 	testenv.Must(t, a.dns.Set("b", lab.ZoneChange{Silent: true}))

@@ -143,12 +143,12 @@ func TestFaultsHitOneClient(t *testing.T) {
 	}
 	clients := clientfault.Clients{Member: named("web")}
 	b.try(&fault.Cut{Member: named("web"), Shape: "isolate"}, alone)
-	b.try(&fault.Slow{Links: fault.Links{Member: named("web")}, Delay: time.Second}, alone)
+	b.try(&fault.Slow{Member: named("web"), Delay: time.Second}, alone)
 	b.try(&clientfault.Silence{Clients: clients}, alone)
 
 	watch := web.Watch(b.ctx, "color", clientv3.WithCreatedNotify())
 	<-watch
-	b.try(&clientfault.Compaction{Clients: clients, Write: clientfault.Write{Key: "color", Value: "green"}}, func() {})
+	b.try(&clientfault.Compaction{Clients: clients, Key: "color", Value: "green"}, func() {})
 	if r := <-watch; r.CompactRevision == 0 {
 		t.Errorf("the watch got %v in time, want a compaction", r)
 	}
@@ -169,7 +169,7 @@ func TestFaultsHitOneClient(t *testing.T) {
 			t.Errorf("leases: %v, %v", left, err)
 		}
 	})
-	b.try(&clientfault.Rewind{By: 100, Write: clientfault.Write{Key: "color", Value: "red"}}, func() { b.Has(t, "color", "green") })
+	b.try(&clientfault.Rewind{By: 100, Key: "color", Value: "red"}, func() { b.Has(t, "color", "green") })
 }
 
 //test:needs labs
@@ -197,7 +197,7 @@ func TestGatewayAndLogin(t *testing.T) {
 	if got := post("cluster/member/list", token, "{}"); !strings.Contains(got, `"clientURLs":["`+env["ETCDCTL_ENDPOINTS"]+`"]`) {
 		t.Errorf("the member list leads elsewhere: %s", got)
 	}
-	b.try(&clientfault.ExpireTokens{Clients: clientfault.Clients{Member: named("web")}}, func() {
+	b.try(&clientfault.ExpireTokens{Member: named("web")}, func() {
 		if got := post("kv/range", token, `{"key":"YQ=="}`); !strings.Contains(got, "invalid auth token") {
 			t.Errorf("with the old token: %s", got)
 		}
@@ -222,7 +222,7 @@ func TestAPlainClientIsNeverRoot(t *testing.T) {
 		_, err := web.Authenticate(b.ctx, env["ETCDCTL_USER"], env["ETCDCTL_PASSWORD"])
 		return err
 	}
-	refusal := &clientfault.ExpireTokens{Clients: clientfault.Clients{Member: named("web")}, Refuse: true}
+	refusal := &clientfault.ExpireTokens{Member: named("web"), Refuse: true}
 	b.must(refusal.Inject(b.ctx, b.Env))
 	if effect, err := refusal.Verify(b.ctx, b.Env); err != nil || effect.State == lab.Active {
 		t.Errorf("before any login: %v, %v", effect, err)

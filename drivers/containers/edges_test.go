@@ -13,7 +13,6 @@ import (
 	"time"
 
 	"github.com/etcdrill/etcdrill/drivers/internal/host"
-	"github.com/etcdrill/etcdrill/drivers/lifecycle"
 	"github.com/etcdrill/etcdrill/drivers/linux"
 	"github.com/etcdrill/etcdrill/fixtures/ruletest"
 	"github.com/etcdrill/etcdrill/lab"
@@ -35,7 +34,7 @@ func TestAnUnreadableRecordReleasesNothing(t *testing.T) {
 	check("no reading", ruletest.Show(s.Read(ctx)), "is a directory")
 	must(t, os.Remove(journal))
 
-	must(t, (&linux.Record{Record: lifecycle.Record{Dir: s.changeDir()}}).Write())
+	must(t, (&linux.Record{Dir: s.changeDir()}).Write())
 	records, err := filepath.Glob(filepath.Join(s.changeDir(), "*.json"))
 	must(t, err)
 	must(t, os.WriteFile(records[0], []byte("torn"), 0o600))

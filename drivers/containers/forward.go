@@ -35,7 +35,7 @@ func (s *Site) Forward(ctx context.Context) (*Forwarded, error) {
 	var replicas []*endpoint.Replica
 	var ports []clientPort
 	for _, m := range members {
-		r := &endpoint.Replica{Status: lab.Status{Name: m.Name, Error: m.Why}, State: m.State}
+		r := &endpoint.Replica{Name: m.Name, Error: m.Why, State: m.State}
 		replicas = append(replicas, r)
 		if m.State == "" {
 			port := findClientPort(ctx, m)

@@ -25,18 +25,18 @@ func TestChooseServer(t *testing.T) {
 		err     []string
 	}{
 		"a unit": {[]*found.Server{{Unit: "other.service", Manager: unit,
-			Record: survey.Record{PID: 1}}, {Unit: "etcd.service", Manager: unit,
-			Record: survey.Record{PID: 2}}}, 1, nil},
+			PID: 1}, {Unit: "etcd.service", Manager: unit,
+			PID: 2}}, 1, nil},
 		"a unit that does not run": {[]*found.Server{{Unit: "etcd.service", Manager: unit}}, 0, nil},
 		"a static Pod":             {[]*found.Server{{Unit: "etcd.service", Manager: unit}, static}, 1, nil},
 		"a unit beside an old static Pod": {[]*found.Server{{Unit: "etcd.service", Manager: unit,
-			Record: survey.Record{PID: 2}}, static}, 0, nil},
+			PID: 2}, static}, 0, nil},
 		"a unit that Kubernetes uses": {[]*found.Server{{Unit: "main.service", Use: found.UseKubernetes, Manager: unit,
-			Record: survey.Record{PID: 2}}}, 0, nil},
+			PID: 2}}, 0, nil},
 		"a member of a lab": {[]*found.Server{{Unit: "etcdrill-x-etcd.service", Manager: unit,
-			Record: survey.Record{PID: 2}}}, -1, nil},
+			PID: 2}}, -1, nil},
 		"a unit of another name": {[]*found.Server{{Unit: "other.service", Manager: unit,
-			Record: survey.Record{PID: 2}}}, 0, []string{"m1: there is no unit etcd.service", "other.service"}},
+			PID: 2}}, 0, []string{"m1: there is no unit etcd.service", "other.service"}},
 		"k3s":                              {[]*found.Server{{Unit: "k3s.service", Use: found.UseKubernetes, Manager: k3s}}, 0, []string{"m1", "k3s", "it starts its own", "systemctl start k3s.service", "k3s etcd-snapshot save"}},
 		"a unit that starts a container":   {[]*found.Server{{Unit: "etcd.service", Container: "0a1b", Manager: spray}}, 0, []string{"m1", "Kubespray", "etcd.service starts a container", "etcdctl snapshot save"}},
 		"k3s without a known use for etcd": {[]*found.Server{{Unit: "k3s.service", Manager: k3s}}, 0, []string{"there is no unit etcd.service", "it starts its own"}},
@@ -61,17 +61,17 @@ func TestChooseServer(t *testing.T) {
 
 // A unit with the usual name may be an application's, beside the etcd of Kubernetes.
 func TestCheckChoice(t *testing.T) {
-	static := &found.Server{Manifest: "/etc/kubernetes/manifests/etcd.yaml", Use: found.UseKubernetes, Record: survey.Record{PID: 3}}
+	static := &found.Server{Manifest: "/etc/kubernetes/manifests/etcd.yaml", Use: found.UseKubernetes, PID: 3}
 	for name, c := range map[string]struct {
 		unit *found.Server
 		says string
 	}{
 		"an application's": {&found.Server{Unit: "etcd.service", Use: found.UseOther,
-			Record: survey.Record{PID: 2}}, "choose one with `unit`: etcd.service or kubelet.service"},
+			PID: 2}, "choose one with `unit`: etcd.service or kubelet.service"},
 		"an old one that does not run": {&found.Server{Unit: "etcd.service", Use: found.UseOther}, ""},
-		"its use is not known":         {&found.Server{Unit: "etcd.service", Record: survey.Record{PID: 2}}, ""},
+		"its use is not known":         {&found.Server{Unit: "etcd.service", PID: 2}, ""},
 		"another name": {&found.Server{Unit: "patroni-etcd.service", Use: found.UseOther,
-			Record: survey.Record{PID: 2}}, ""},
+			PID: 2}, ""},
 	} {
 		err := checkChoice("m1", found.Host{Servers: []*found.Server{c.unit, static}}, "etcd.service")
 		if (err == nil) != (c.says == "") || err != nil && !strings.Contains(err.Error(), c.says) {

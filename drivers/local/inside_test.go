@@ -14,7 +14,6 @@ import (
 	"testing"
 	"time"
 
-	"github.com/etcdrill/etcdrill/drivers/agent"
 	"github.com/etcdrill/etcdrill/drivers/internal/rpc"
 	"github.com/etcdrill/etcdrill/drivers/lifecycle"
 	"github.com/etcdrill/etcdrill/fixtures/testenv"
@@ -248,7 +247,7 @@ func TestSocketOfLongNames(t *testing.T) {
 
 func TestWithoutSupervisor(t *testing.T) {
 	d := dir(t.TempDir())
-	p := &service{Service: agent.Service{Agent: supervisorOf(d), Host: "m1", Name: lab.ProgramEtcd}, dir: d}
+	p := &service{Agent: supervisorOf(d), Host: "m1", Name: lab.ProgramEtcd, dir: d}
 	if err := p.Start(t.Context()); !errors.Is(err, rpc.ErrGone) {
 		t.Errorf("start: %v, want that the supervisor is gone", err)
 	}

@@ -138,7 +138,7 @@ func (a *aliases) resolve(alias string, given Login, depth int) (Login, error) {
 // what does not begin like a path continues the name before it.
 func splitPaths(list string) []string {
 	var out []string
-	for _, word := range strings.Split(list, " ") {
+	for word := range strings.SplitSeq(list, " ") {
 		switch {
 		case word == "none":
 			out = append(out, os.DevNull)
@@ -179,7 +179,7 @@ func (a *aliases) jumps(text string, depth int) ([]Login, error) {
 // parseJump takes such a list apart. What is not given is zero.
 func parseJump(text string) ([]Login, error) {
 	var out []Login
-	for _, s := range strings.Split(text, ",") {
+	for s := range strings.SplitSeq(text, ",") {
 		l := Login{Address: strings.TrimPrefix(strings.TrimSpace(s), "ssh://")}
 		if i := strings.LastIndexByte(l.Address, '@'); i >= 0 {
 			l.User, l.Address = l.Address[:i], l.Address[i+1:]

@@ -121,7 +121,7 @@ func readShared(ctx context.Context, hosts []*Host, pattern string) map[string][
 		if err != nil {
 			return err
 		}
-		for _, file := range strings.Fields(string(out.Stdout)) {
+		for file := range strings.FieldsSeq(string(out.Stdout)) {
 			data, err := lab.ReadFile(ctx, h, path.Join(sharedDir, file))
 			if err != nil {
 				return err

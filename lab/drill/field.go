@@ -391,7 +391,7 @@ func setText(v reflect.Value, text string) error {
 		v.Set(s)
 	case reflect.Map: // on a command line: a=1,b=2
 		m := reflect.MakeMap(v.Type())
-		for _, p := range strings.Split(text, ",") {
+		for p := range strings.SplitSeq(text, ",") {
 			k, val, ok := strings.Cut(p, "=")
 			if !ok {
 				return fmt.Errorf("%q: expected name=value", p)

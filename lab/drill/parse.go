@@ -418,7 +418,7 @@ func CheckSelector(selector string, nodes []string) error {
 	if _, ok := lab.Selectors[selector]; ok {
 		return nil
 	}
-	for _, w := range strings.Split(selector, ",") {
+	for w := range strings.SplitSeq(selector, ",") {
 		if w = strings.TrimSpace(w); !slices.Contains(nodes, w) {
 			all := append(slices.Sorted(maps.Keys(lab.Selectors)), nodes...)
 			return fmt.Errorf("there is no node or selector named %q%s", w, ListChoices(w, all))

@@ -51,7 +51,7 @@ func Plan(w io.Writer, d *lab.Drill, driver string, lacks []string) {
 		p.line("SKIPPED  %s", l)
 	}
 	if err := CheckAdopted(d); err != nil && !s.Target().IsConfined { // Containers need no mark, and `run` has checked the rest.
-		for _, l := range strings.Split(err.Error(), "\n") {
+		for l := range strings.SplitSeq(err.Error(), "\n") {
 			p.line("REFUSED  %s", l)
 		}
 	}

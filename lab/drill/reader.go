@@ -100,16 +100,14 @@ func (r *Reader) Root(what string) (root ast.Node) {
 	if r.problems != nil {
 		return nil
 	}
-	var limit *lab.YAMLError
-	if errors.As(lab.CheckYAML([]byte(r.text), len(r.text)), &limit) {
+	if limit, ok := errors.AsType[*lab.YAMLError](lab.CheckYAML([]byte(r.text), len(r.text))); ok {
 		r.At(limit.Line, limit.Column, limit.What)
 		return nil
 	}
 	f, err := parser.ParseBytes([]byte(r.text), 0, parser.AllowDuplicateMapKey())
 	if err != nil {
 		line, col, msg := 1, 1, err.Error()
-		var e yaml.Error
-		if errors.As(err, &e) {
+		if e, ok := errors.AsType[yaml.Error](err); ok {
 			msg = e.GetMessage()
 			if t := e.GetToken(); t != nil && t.Position != nil {
 				line, col = t.Position.Line, t.Position.Column

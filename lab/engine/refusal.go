@@ -51,15 +51,13 @@ func judgeRefusal(step *lab.Step, err error) error {
 	}
 
 	var said []string
-	var exit *lab.ExitError
-	if errors.As(err, &exit) {
+	if exit, ok := errors.AsType[*lab.ExitError](err); ok {
 		said = append(said, exit.Text())
 	}
 	if answer, ok := errors.AsType[rpctypes.EtcdError](err); ok {
 		said = append(said, answer.Error())
 	}
-	var failure *lab.Failure
-	if errors.As(err, &failure) {
+	if failure, ok := errors.AsType[*lab.Failure](err); ok {
 		text := failure.Error()
 		if _, quotesCommand := step.Args.(*action.Run); quotesCommand {
 			text = failure.Got

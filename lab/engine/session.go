@@ -242,7 +242,7 @@ func (s *Session) resolveSelectors(ctx context.Context, args any, index string, 
 // findStatuses asks the cluster, unless the selector has nothing but names.
 func (s *Session) findStatuses(ctx context.Context, selector string) []lab.Status {
 	var named []lab.Status
-	for _, w := range strings.Split(selector, ",") {
+	for w := range strings.SplitSeq(selector, ",") {
 		if _, err := s.Cluster.Node(strings.TrimSpace(w)); err != nil {
 			return s.Parts.Look(ctx, s.Cluster)
 		}

@@ -79,7 +79,7 @@ func (r *prefixRanking) add(key string, size int64) {
 	}
 	for i := from; i < len(key); i++ {
 		if key[i] == '/' || len(r.open) == 0 && strings.IndexByte(":-_.", key[i]) >= 0 {
-			r.open = append(r.open, openPrefix{PrefixSize: PrefixSize{Prefix: key[:i+1]}})
+			r.open = append(r.open, openPrefix{Prefix: key[:i+1]})
 		}
 	}
 	for i := range r.open {

@@ -114,7 +114,7 @@ func FindKept(ctx context.Context, e *lab.Env) (kept []recovery.Kept) {
 	unknown := datadir.OnlyCopy{Unknown: "a game day has set it aside, and a repair may not have kept its writes"}
 	for _, m := range e.Nodes {
 		out, _ := m.Host.Run(ctx, lab.Cmd{Dir: "/", Argv: []string{"ls", keptRoot}}) // most hosts have none
-		for _, name := range strings.Fields(string(out.Stdout)) {
+		for name := range strings.FieldsSeq(string(out.Stdout)) {
 			if slices.ContainsFunc(ids, func(id string) bool { return strings.HasPrefix(name, id) }) {
 				only := []state.OnlyCopy{{Member: m.Name, OnlyCopy: unknown, Kept: true}}
 				kept = append(kept, recovery.Kept{Node: m.Name, Path: path.Join(keptRoot, path.Base(name)), Only: only})

@@ -12,7 +12,7 @@ import (
 func TestUndoFindsMembersThatHaveJoined(t *testing.T) {
 	url := func(name string) string { return "http://" + name + ":2380" }
 	newHost := func(name string, members ...string) found.Host {
-		s := &found.Server{DataDir: "/data", Record: survey.Record{PID: 7, Answer: survey.Answer{Health: survey.Healthy}}}
+		s := &found.Server{DataDir: "/data", PID: 7, Answer: survey.Answer{Health: survey.Healthy}}
 		s.Settings.All = map[string]string{"initial-advertise-peer-urls": url(name)}
 		for _, m := range members {
 			s.Members = append(s.Members, etcd.Listed{Name: m, PeerURLs: []string{url(m)}, ClientURLs: []string{url(m)}})

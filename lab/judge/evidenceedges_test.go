@@ -111,7 +111,7 @@ func TestElectionsHaveAnUpperBoundOnlyIfTheLastLeaderStayed(t *testing.T) {
 		check(name, countElections(members, leaders).AtMost != nil, fmt.Sprint(name == "it stayed"))
 		check("more leaders than terms", countElections(members, slices.Repeat(leaders, 3)).AtMost, "^nil")
 	}
-	restored := polledStatus{RoleChange: RoleChange{Status: lab.Status{Leader: "a", Term: 2, Cluster: "d"}}}
+	restored := polledStatus{Leader: "a", Term: 2, Cluster: "d"}
 	check("a new cluster elects anew", len(leaders.addUncommitted([]polledStatus{restored})), "^3")
 	check("its terms are its own", leaders.has("a", 2, "d"), "false")
 }
@@ -132,7 +132,7 @@ func TestRaftLinesTellLeadersAndCampaigns(t *testing.T) {
 	}
 	m := &memberRecord{}
 	for _, line := range lines {
-		m.states = append(m.states, raftState{RaftEvent: lab.RaftEvent{Kind: line.kind, Member: "self", Leader: "other"}})
+		m.states = append(m.states, raftState{Kind: line.kind, Member: "self", Leader: "other"})
 	}
 	m.resolveLeaders("other")
 	m.resolveCampaigns()

@@ -111,14 +111,14 @@ func TestAnExplanationHasOnlyWhatHappenedAtItsTime(t *testing.T) {
 	}
 	c.story.faults = []lab.FaultReport{healedFault("long", 1, 4), healedFault("short", 2, 3), healedFault("next", 8, 9)}
 	check("no fault", explain(), "^{Start:5 End:8 Facts:[The last fault, long, had ended 1.00s earlier.]}")
-	for _, name := range strings.Fields("a b c d e e") {
+	for name := range strings.FieldsSeq("a b c d e e") {
 		c.story.faults = append(c.story.faults, healedFault(name, 6, 7))
 	}
 	c.story.steps = []lab.StepReport{passedStep("break", "e", "e", 6, 7), passedStep("do", "wait", "", 5, 8)}
 	c.story.steps[0].Arguments = "as e, delay 1s, for 2s"
 	check("the four newest faults", explain(), "^{Start:5 End:8 During:[b c d e, delay 1s]}")
 	c.story.faults, c.story.steps = nil, []lab.StepReport{passedStep("do", "defrag", "brief", 7.5, 8)}
-	for _, name := range strings.Fields("a b c d") {
+	for name := range strings.FieldsSeq("a b c d") {
 		c.story.steps = append(c.story.steps, passedStep("check", "", name, 5, 6))
 	}
 	check("the four steps that cover most", explain().During, "^[a (check) b (check) c (check) d (check)]")
@@ -127,8 +127,8 @@ func TestAnExplanationHasOnlyWhatHappenedAtItsTime(t *testing.T) {
 	c.story.roles.Members = map[string][]RoleChange{
 		"m1": {{T: 1}, {T: 5, Status: up}, {T: 9}},
 		"m2": {{Status: up}, {T: 8}, {T: 9, Status: up}},
-		"m3": {{Status: lab.Status{Up: true, Alarms: []string{"NOSPACE"}}}},
-		"m4": {{Status: lab.Status{Up: true, Role: "none"}}},
+		"m3": {{Up: true, Alarms: []string{"NOSPACE"}}},
+		"m4": {{Up: true, Role: "none"}},
 	}
 	check("members in trouble", explain(), "Members:[m2 m3 m4]", "[m2 did not answer; m4 lost the leader; m3 reported the alarm NOSPACE.]")
 	c.story.roles.Leaders = []Leadership{{T: 6, Member: "a"}}
@@ -206,6 +206,6 @@ func TestALogExcerptPrefersCausesToSymptoms(t *testing.T) {
 	c.run.dir = t.TempDir()
 	check("the log", os.CopyFS(c.run.dir, fstest.MapFS{"nodes/m1/etcd.log": {Data: []byte(log)}}), "^ok")
 	c.story.members = []lab.MemberReport{{Name: "m1"}}
-	c.story.roles.Members = map[string][]RoleChange{"m2": {{Status: lab.Status{ID: "0123456789ab"}}, {Status: lab.Status{ID: "77"}}}}
+	c.story.roles.Members = map[string][]RoleChange{"m2": {{ID: "0123456789ab"}, {ID: "77"}}}
 	check("names for long IDs, and crashes", c.readLogs(), "m2 took 77", "oom", "!stack", "!undated")
 }

@@ -31,7 +31,7 @@ func scriptJournal(script string) (events []lab.Event) {
 		case "down":
 			e.Status = &lab.Status{Role: "down"}
 		case "sees":
-			state := raftState{RaftEvent: lab.RaftEvent{Member: name, Term: term}, leader: leader}
+			state := raftState{Member: name, Term: term, leader: leader}
 			e.Status = new(state.applyTo(lab.Status{Up: true, ID: name, Cluster: cluster}))
 		default:
 			e.Kind, e.Raft = lab.EventRaft, &lab.RaftEvent{Kind: lab.RaftKind(verb), Member: name, Term: term, Leader: leader}

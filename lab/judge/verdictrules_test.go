@@ -174,7 +174,7 @@ func TestTheJournalIsRetoldStepByStep(t *testing.T) {
 	ask := func(step, measure string) lab.Event {
 		return lab.Event{Kind: lab.EventAsk, Step: step, Question: &lab.Question{Measure: measure}}
 	}
-	shown := &lab.Reveal{Prediction: lab.Prediction{Step: "1", Measure: "acked", Measured: "as shown"}}
+	shown := &lab.Reveal{Step: "1", Measure: "acked", Measured: "as shown"}
 	r = newRuleRun(t).with(soundOps).at(1, ask("1", "acked"), ask("2", "acked"), ask("3", "outage"), ask("4", "?"), ask("5", ""))
 	r.at(2, lab.Event{Kind: lab.EventAnswer, Text: "yes"}, lab.Event{Kind: lab.EventReveal, Reveal: shown})
 	check("questions", r.judge().Predictions, "as shown", "Measured:1}", "not known: not measured", "Answer:yes}")

@@ -89,8 +89,7 @@ func (s storedKind) read(ctx context.Context, server *lab.Process, versions []st
 		version = ""
 	}
 	k, err := findKind(ctx, server, version, s.kind)
-	var unknown *lab.Failure
-	if errors.As(err, &unknown) {
+	if _, ok := errors.AsType[*lab.Failure](err); ok {
 		return "the API server has no such kind", nil
 	} else if err != nil {
 		return "", err

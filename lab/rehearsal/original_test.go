@@ -189,7 +189,7 @@ func TestTheDrillGoesBeforeTheOriginal(t *testing.T) {
 }
 
 func TestLabsThatCannotHoldTheDataAreRefused(t *testing.T) {
-	o := &Original{data: &originalData{Overview: &datadir.Overview{Size: 3 << 30, Database: datadir.Database{Storage: "3.7"}}}}
+	o := &Original{data: &originalData{Overview: &datadir.Overview{Size: 3 << 30, Storage: "3.7"}}}
 	for want, change := range map[string]func(*lab.Spec){
 		"don't fit the quota": func(s *lab.Spec) { s.Quota = 1 << 30 },
 		"can't read the data": func(s *lab.Spec) { s.Etcd = "3.5.12" },

@@ -54,8 +54,8 @@ func parseEtcdctl(words []string) (*etcdctlCall, error) {
 	f := pflag.NewFlagSet("etcdctl", pflag.ContinueOnError)
 	f.Usage = func() {}
 	switches := strings.Fields(etcdctlSwitches)
-	all := strings.Fields(etcdctlCommon + " " + strings.Join(slices.Sorted(maps.Values(etcdctlCommands)), " "))
-	for _, name := range all {
+	all := strings.FieldsSeq(etcdctlCommon + " " + strings.Join(slices.Sorted(maps.Values(etcdctlCommands)), " "))
+	for name := range all {
 		short := map[string]string{"write-out": "w"}[name]
 		switch {
 		case f.Lookup(name) != nil:
@@ -147,7 +147,7 @@ func (t *openExercise) runEtcdctl(ctx context.Context, words []string) (string, 
 func (t *openExercise) connect(ctx context.Context, call *etcdctlCall) error {
 	translate := func(flag string, address func(*lab.Node) string) error {
 		var urls []string
-		for _, name := range strings.Split(call.flags[flag], ",") {
+		for name := range strings.SplitSeq(call.flags[flag], ",") {
 			i := slices.IndexFunc(t.Cluster.Nodes, func(n *lab.Node) bool { return n.Name == name || address(n) == name })
 			if i < 0 {
 				return fmt.Errorf("etcdctl: --%s: %q is not a member of your lab. Expected names such as %s", flag, name, t.Cluster.Nodes[0].Name)

@@ -25,8 +25,8 @@ func alike(count int, m lab.Measurement) (runs []*Run) {
 }
 
 func TestRegressionLimitNeedsAProofForEitherVerdict(t *testing.T) {
-	unseen := lab.Measurement{Quantity: lab.Quantity{Term: "outage"}, AtMost: new(0.02), Resolution: 0.03, IsExpected: true}
-	open := lab.Measurement{Quantity: lab.Quantity{Term: "rto"}, AtLeast: 0.5, IsExpected: true}
+	unseen := lab.Measurement{Term: "outage", AtMost: new(0.02), Resolution: 0.03, IsExpected: true}
+	open := lab.Measurement{Term: "rto", AtLeast: 0.5, IsExpected: true}
 	unexpected := func(value float64) lab.Measurement { return measured(lab.Quantity{Term: "rto"}, 0, value) }
 	for _, c := range []struct {
 		name          string

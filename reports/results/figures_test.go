@@ -55,8 +55,8 @@ func TestInconclusiveFigureIsARange(t *testing.T) {
 	p99 := lab.Quantity{Term: "latency", Percentile: "p99"}
 	run := newMeasuredRun(
 		lab.Measurement{Quantity: p99, AtLeast: 0.2, Estimate: new(0.3)},
-		lab.Measurement{Quantity: lab.Quantity{Term: "rto"}, AtLeast: 7, IsEndless: true},
-		lab.Measurement{Quantity: lab.Quantity{Term: "memory"}, Unknown: "no scrape", IsExpected: true},
+		lab.Measurement{Term: "rto", AtLeast: 7, IsEndless: true},
+		lab.Measurement{Term: "memory", Unknown: "no scrape", IsExpected: true},
 	)
 	New(Input{Runs: []*Run{run}})
 	for name, want := range map[string]stats.Range{"latency.p99": stats.AtLeast(0.2), "rto": stats.AtLeast(7), "memory": unknown()} {

@@ -158,8 +158,7 @@ func measureAll(ctx context.Context, chosen []measurement) error {
 			}
 		}
 		err := m.measure(ctx)
-		var lacks missing
-		if errors.As(err, &lacks) {
+		if _, ok := errors.AsType[missing](err); ok {
 			fmt.Printf("%s left out: %s\n", m.name, err)
 		} else if err != nil {
 			fmt.Printf("%s failed: %s\n", m.name, err)

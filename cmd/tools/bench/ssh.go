@@ -171,8 +171,7 @@ func (b *bench) command(ctx context.Context) error {
 		}},
 	} {
 		s, err := c.make()
-		var lacks missing
-		if errors.As(err, &lacks) {
+		if _, ok := errors.AsType[missing](err); ok {
 			fmt.Printf("%s left out: %s\n", c.what, err)
 			continue
 		}

@@ -148,7 +148,7 @@ func TestAFailedCleanUpKeepsTheGrade(t *testing.T) {
 }
 
 func TestTheOperatorTakesFlagsAndCommandsFromTheScreen(t *testing.T) {
-	o := operator{referee: &referee{scene: &scene{incident: incident{site: site{login: true}}}}}
+	o := operator{referee: &referee{scene: &scene{site: site{login: true}}}}
 	if args := o.withTarget("recover"); slices.Contains(args, "--user") || o.learnLogin("no quorum") {
 		t.Errorf("nothing has asked for a login: %q, %q", args, o.login)
 	}

@@ -16,7 +16,7 @@ func observeSplit() observation {
 
 // newChoice is a recover that has discarded the side of machine1.
 func newChoice() command {
-	c := command{truth: truth{batches: []string{"old", "new", "apart"}, size: 3, highest: 9}, name: "recover",
+	c := command{batches: []string{"old", "new", "apart"}, size: 3, highest: 9, name: "recover",
 		plan:   plan{text: "gives up the writes that are only on machine1", confirm: []string{"recover", "--lose-writes"}, hasRivals: true},
 		before: observeSplit(), after: observeSound(20, 1e9, "old", "new")}
 	c.after.members[0].stored = []string{"old", "new", "apart"}

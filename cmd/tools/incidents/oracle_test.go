@@ -26,7 +26,7 @@ func (m *member) stop() { *m = member{host: m.host, stored: m.stored} }
 
 // newRepair is a recover that has started the first of three members.
 func newRepair() command {
-	c := command{truth: truth{batches: []string{"old", "new"}, size: 3, highest: 9}, name: "recover",
+	c := command{batches: []string{"old", "new"}, size: 3, highest: 9, name: "recover",
 		plan:   plan{text: "1 start machine1 Data loss: None.", confirm: []string{"recover"}},
 		before: observeSound(10, 9, "old", "new"), after: observeSound(10, 9, "old", "new")}
 	c.before.members[0].stop()

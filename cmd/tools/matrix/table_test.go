@@ -42,7 +42,7 @@ func TestTable(t *testing.T) {
 	}
 	because := func(text string) func(*lab.Report) { return func(r *lab.Report) { r.Reason = text } }
 	report("local", "one", lab.Pass)
-	undone := lab.Measurement{Quantity: lab.Quantity{Term: "undone"}}
+	undone := lab.Measurement{Term: "undone"}
 	loses := func(r *lab.Report) {
 		r.Expect = []lab.ExpectReport{{Text: "undone == 0", Verdict: lab.Fail, Measurement: undone}}
 	}

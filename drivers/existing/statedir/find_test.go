@@ -82,7 +82,7 @@ func TestClusterIsKnownByWhatItIs(t *testing.T) {
 func TestEndpointsAreKnownByMoreThanTheID(t *testing.T) {
 	at := func(id, endpoint, ca string, peers ...string) Sighting {
 		routable := len(peers) > 0 && peers[0][0] == endpoint[0]
-		return Sighting{Identity: Identity{IDs: []string{id}, Endpoints: []string{endpoint}, CA: ca, Peers: peers, Routable: routable}}
+		return Sighting{IDs: []string{id}, Endpoints: []string{endpoint}, CA: ca, Peers: peers, Routable: routable}
 	}
 	for name, c := range map[string]struct {
 		first, second Sighting

@@ -163,8 +163,7 @@ func refuse(w http.ResponseWriter, err error) {
 	if errors.Is(err, fs.ErrNotExist) {
 		status = http.StatusNotFound
 	}
-	var no syscall.Errno
-	if errors.As(err, &no) {
+	if no, ok := errors.AsType[syscall.Errno](err); ok {
 		w.Header().Set(headerErrno, unix.ErrnoName(no))
 	}
 	http.Error(w, err.Error(), status)

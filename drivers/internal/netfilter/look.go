@@ -105,12 +105,11 @@ func look(ctx context.Context, way string, h lab.Host, hosts []lab.Host) (a abil
 		if err != nil {
 			return ""
 		}
-		var exit *lab.ExitError
 		_, rerr := h.Run(ctx, lab.Cmd{Dir: "/", Argv: append([]string{"unshare", "-n", "--"}, argv...), Stdin: strings.NewReader(stdin)})
 		if rerr == nil {
 			return ""
 		}
-		if !errors.As(rerr, &exit) {
+		if _, ok := errors.AsType[*lab.ExitError](rerr); !ok {
 			err = rerr
 		}
 		return fmt.Sprintf("%s: %s", argv[0], strings.Join(strings.Fields(rerr.Error()), " "))

@@ -61,9 +61,9 @@ func TestContainersAreBackedUpBeforeTheyStop(t *testing.T) {
 	} {
 		e := env(t)
 		e.Spec.Adopt = c.adopt
-		change := operation.Change{Name: "repair", New: func() operation.Operation { return fixed{[]operation.Step{{Name: "stop"}}} }}
-		change.Backup = func(context.Context, *lab.Env) error { return nil }
-		change.BackupMayFollow = c.mayFollow
+		change := operation.Change{Name: "repair", New: func() operation.Operation { return fixed{[]operation.Step{{Name: "stop"}}} },
+			Backup:          func(context.Context, *lab.Env) error { return nil },
+			BackupMayFollow: c.mayFollow}
 		if _, err := change.Plan(t.Context(), e); err != nil || change.BacksUpFirst() != c.isFirst {
 			t.Errorf("%s: the backup comes first: %t, %v", name, change.BacksUpFirst(), err)
 		}

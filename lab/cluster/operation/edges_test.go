@@ -42,7 +42,7 @@ func TestNoStepRunsWithoutItsJournal(t *testing.T) {
 func TestAPlanListsWhatWillHappen(t *testing.T) {
 	check := ruletest.Phrases(t)
 	r := newTracedRun(t, nil)
-	change := operation.Change{Options: operation.Options{ListsBackup: true}}
+	change := operation.Change{ListsBackup: true}
 	check("no backup", change.ListSteps(), "^[]")
 	change.Backup = r.trace("backup")
 	check("a backup", change.ListSteps(), operation.BackupStep)

@@ -313,7 +313,7 @@ func TestAPartGivesUpOnlyWhatWasCompared(t *testing.T) {
 	r.steps[1].Forecast = &operation.Forecast{Voters: 5, Up: 5}
 	rules.Check("without a quorum", pass(), "step 1 (a) would lose quorum: 2 of 5 voting members up, NO QUORUM")
 
-	change := operation.Change{Name: "op", New: r.create, Options: operation.Options{BreakQuorum: true, Backup: r.trace("backup")}}
+	change := operation.Change{Name: "op", New: r.create, BreakQuorum: true, Backup: r.trace("backup")}
 	rules.Check("the plan has the loss", ruletest.Show(change.Plan(t.Context(), r.e)), "Writes:[5 writes]", "gives up 5", "tolerates 2")
 	rules.Check("a backup is listed only on request", change.ListSteps(), "[a b]")
 }

@@ -112,7 +112,7 @@ web_identity_token_file = DIR/jwt`,
 	} {
 		t.Run(c.want, func(t *testing.T) {
 			testenv.IsolateAWS(t)
-			for _, entry := range strings.Fields("ENDPOINT_URL=MOCK ENDPOINT_URL_STS=MOCK EC2_METADATA_SERVICE_ENDPOINT=MOCK " + c.env) {
+			for entry := range strings.FieldsSeq("ENDPOINT_URL=MOCK ENDPOINT_URL_STS=MOCK EC2_METADATA_SERVICE_ENDPOINT=MOCK " + c.env) {
 				name, value, _ := strings.Cut(entry, "=")
 				t.Setenv("AWS_"+name, expand(value))
 			}

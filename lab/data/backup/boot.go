@@ -64,8 +64,7 @@ func boot(ctx context.Context, e *lab.Env, m *lab.Node, file, name string, expec
 	}
 	t.node.Etcd.ClientURL = t.node.Etcd.LocalURL
 	if _, err := etcd.Tool(ctx, e, m, "etcdutl", t.restore(source)...); err != nil {
-		var exit *lab.ExitError
-		if errors.As(err, &exit) {
+		if exit, ok := errors.AsType[*lab.ExitError](err); ok {
 			return nil, &lab.Failure{What: "snapshot " + name + ": restored for a throwaway member", Want: "etcdutl restores it", Got: exit.Error()}
 		}
 		return nil, err

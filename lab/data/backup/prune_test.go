@@ -25,12 +25,12 @@ func TestChoose(t *testing.T) {
 		return strings.Join(out, " ")
 	}
 	sound := func(Entry) error { return nil }
-	stay, gone, err := (&Prune{Kind: OfData, Retention: Retention{Keep: 2, Hourly: 3, Daily: 2, Weekly: 1}}).choose(all, sound)
+	stay, gone, err := (&Prune{Kind: OfData, Keep: 2, Hourly: 3, Daily: 2, Weekly: 1}).choose(all, sound)
 	if got := names(stay); err != nil || got != "by-hand 20261123-2330 20261124-2130 20261124-2230 20261124-2330" || len(gone) != 92 {
 		t.Errorf("%s stay, %d go, %v", got, len(gone), err)
 	}
 	// Only an old one is sound.
-	stay, _, err = (&Prune{Kind: OfData, Retention: Retention{Keep: 1}}).choose(all, func(e Entry) error {
+	stay, _, err = (&Prune{Kind: OfData, Keep: 1}).choose(all, func(e Entry) error {
 		if strings.HasPrefix(e.Name, "20261121-05") {
 			return nil
 		}
@@ -39,7 +39,7 @@ func TestChoose(t *testing.T) {
 	if got := names(stay); err != nil || got != "by-hand 20261121-0530 20261124-2330" {
 		t.Errorf("%s stay, %v", got, err)
 	}
-	_, _, err = (&Prune{Kind: OfData, Retention: Retention{Keep: 1}}).choose(all, func(e Entry) error { return errors.New("rotten") })
+	_, _, err = (&Prune{Kind: OfData, Keep: 1}).choose(all, func(e Entry) error { return errors.New("rotten") })
 	if err == nil {
 		t.Error("something may go though nothing is sound")
 	}

@@ -9,7 +9,7 @@ import (
 
 func TestAMemberThatAnotherLogLacksIsNoLearner(t *testing.T) {
 	member := func(id string, voters ...uint64) *survey.Record {
-		return &survey.Record{Identity: datadir.Identity{Member: id}, History: survey.History{Log: datadir.Log{Voters: voters}}}
+		return &survey.Record{Identity: datadir.Identity{Member: id}, Log: datadir.Log{Voters: voters}}
 	}
 	for name, c := range map[string]struct {
 		own, longest *survey.Record

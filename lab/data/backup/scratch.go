@@ -53,7 +53,7 @@ func workspace(ctx context.Context, e *lab.Env, h lab.Host) (dir string, done fu
 	if err != nil {
 		return "", nil, err
 	}
-	for _, old := range strings.Fields(string(out.Stdout)) {
+	for old := range strings.FieldsSeq(string(out.Stdout)) {
 		if orphaned(path.Base(old)) {
 			e.Note(h.Name(), "delete %s, left behind by a killed process", old)
 			if err := sweep(ctx, h, old); err != nil {

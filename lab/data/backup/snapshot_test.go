@@ -337,7 +337,7 @@ func testPacked(t *testing.T, ctx context.Context, e *lab.Env) {
 			refused(t, entry.Verify(ctx, mine), "unpacked")
 		}
 	}
-	if _, _, err := (&backup.Prune{Kind: backup.OfData, Store: dir, Retention: backup.Retention{Keep: 1}, Identity: mine}).Do(ctx, e, false); err == nil {
+	if _, _, err := (&backup.Prune{Kind: backup.OfData, Store: dir, Keep: 1, Identity: mine}).Do(ctx, e, false); err == nil {
 		t.Error("pruned without a good one")
 	}
 	if files, err := os.ReadDir(dir); err != nil || len(files) != 4 {

@@ -131,7 +131,7 @@ func makeWAL(t *testing.T, keys []*mvccpb.KeyValue) string {
 		if err != nil {
 			t.Fatal(err)
 		}
-		entries = append(entries, &raftpb.Entry{Term: proto.Uint64(2), Index: proto.Uint64(uint64(kv.ModRevision)), Data: data})
+		entries = append(entries, &raftpb.Entry{Term: proto.Uint64(2), Index: new(uint64(kv.ModRevision)), Data: data})
 	}
 	member, err := proto.Marshal(&pb.Metadata{NodeID: proto.Uint64(1), ClusterID: proto.Uint64(1)})
 	if err != nil {

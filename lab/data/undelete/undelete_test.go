@@ -18,7 +18,6 @@ import (
 	"github.com/etcdrill/etcdrill/lab"
 	"github.com/etcdrill/etcdrill/lab/cluster/gate"
 	"github.com/etcdrill/etcdrill/lab/data/backup"
-	"github.com/etcdrill/etcdrill/lab/data/history"
 	"github.com/etcdrill/etcdrill/lab/data/undelete"
 )
 
@@ -214,7 +213,7 @@ func TestAfterCompaction(t *testing.T) {
 	if alone.IsComplete() || c.code(alone) == c.code(replayed) || !strings.Contains(fmt.Sprint(alone.Notes), "may have changed") {
 		t.Errorf("values of a snapshot pass for the last ones: %+v", alone)
 	}
-	c.refuses(undelete.Request{Prefix: "shop/", Older: history.Older{Store: t.TempDir()}}, "compacted")
+	c.refuses(undelete.Request{Prefix: "shop/", Store: t.TempDir()}, "compacted")
 	c.apply(replayed)
 	c.Has(t, "shop/a", "new")
 }
@@ -365,7 +364,7 @@ func TestSnapshotOfAnotherCluster(t *testing.T) {
 	old.Put(t, "shop/a", "1", "shop/b", "2", "shop/c", "3", "shop/c", "4")
 	old.save("old")
 	files, _ := filepath.Glob(filepath.Join(old.Dir, lab.BackupsDir, "*.db"))
-	c, r := cluster{labtest.Up(t, 1, 0, nil), t}, undelete.Request{Prefix: "shop/", Older: history.Older{Snapshot: files}}
+	c, r := cluster{labtest.Up(t, 1, 0, nil), t}, undelete.Request{Prefix: "shop/", Snapshot: files}
 	c.Put(t, "shop/b", "new")
 	c.refuses(r, "another cluster")
 	r.Foreign = true

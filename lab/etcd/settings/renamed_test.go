@@ -45,8 +45,8 @@ func TestVersionedKeys(t *testing.T) {
 	}
 	var embedded []string
 	config := reflect.TypeFor[embed.Config]()
-	for i := range config.NumField() {
-		field := config.Field(i)
+	for field := range config.Fields() {
+		field := field
 		if field.Type.Kind() == reflect.Slice && field.Type.Elem().Kind() == reflect.Interface {
 			continue // only for programs that embed etcd
 		}

@@ -138,7 +138,7 @@ func (d *drawer) leaseID() int64 {
 
 func (d *drawer) put() Request {
 	d.values++
-	r := Request{Verb: Put, Range: Range{Key: d.key()}, Value: fmt.Sprint(d.values), Prev: d.oneIn(4)}
+	r := Request{Verb: Put, Key: d.key(), Value: fmt.Sprint(d.values), Prev: d.oneIn(4)}
 	if d.has(KindKeep) && d.oneIn(6) {
 		r.Value = ""
 		r.KeepValue = true

@@ -128,7 +128,7 @@ func (m *Model) Audit() []Request {
 	for _, user := range slices.Sorted(maps.Keys(m.access.users)) {
 		out = append(out, Request{Verb: UserGet, User: user})
 		for i := 0; m.access.enabled && i < len(Keys); i++ {
-			out = append(out, Request{Verb: Get, Range: Range{Key: Keys[i : i+1]}, As: user})
+			out = append(out, Request{Verb: Get, Key: Keys[i : i+1], As: user})
 		}
 	}
 	return out
@@ -325,7 +325,7 @@ func (m *Model) put(r Request) (a Answer) {
 func (m *Model) remove(keys []KeyValue) {
 	for _, k := range keys {
 		*m.now.at(k.Key) = KeyValue{}
-		m.events = append(m.events, Event{KeyValue: KeyValue{Key: k.Key, Changed: m.Revision() + 1}, Deleted: true})
+		m.events = append(m.events, Event{Key: k.Key, Changed: m.Revision() + 1, Deleted: true})
 	}
 }
 

@@ -152,7 +152,7 @@ func TestPermissions(t *testing.T) {
 
 func TestWatch(t *testing.T) {
 	a, b := model.Event{KeyValue: key("a", "1", 2, 2, 1)}, model.Event{KeyValue: key("b", "1", 2, 2, 1)}
-	gone := model.Event{KeyValue: model.KeyValue{Key: "a", Changed: 3}, Deleted: true}
+	gone := model.Event{Key: "a", Changed: 3, Deleted: true}
 	later := model.Event{KeyValue: key("b", "2", 2, 4, 2)}
 	after := func(e, prev model.Event) model.Event { e.Prev = prev.KeyValue; return e }
 	events := func(all ...model.Event) model.Delivery { return model.Delivery{Events: all} }

@@ -11,7 +11,7 @@ import (
 // startCluster returns a record in which a leads b, c, d and e in term 2. Names are also IDs.
 func startCluster() *Record {
 	up := lab.Event{Kind: lab.EventUp}
-	for _, name := range strings.Fields("a b c d e") {
+	for name := range strings.FieldsSeq("a b c d e") {
 		up.Statuses = append(up.Statuses, lab.Status{Name: name, ID: name, Up: true, Role: "follower", Leader: "a", Term: 2})
 	}
 	up.Statuses[0].Role = "leader"
@@ -21,7 +21,7 @@ func startCluster() *Record {
 // cutLinks blocks directions such as "ab".
 func cutLinks(owner, links string) lab.Event {
 	e := lab.Event{T: 1, Kind: lab.EventCuts, Name: owner}
-	for _, link := range strings.Fields(links) {
+	for link := range strings.FieldsSeq(links) {
 		e.Cuts = append(e.Cuts, [2]string{link[:1], link[1:]})
 	}
 	return e

@@ -165,7 +165,7 @@ func (l limit) describe(got result) string {
 }
 
 func TestAVerdictIsFalseOnlyBeyondTheBounds(t *testing.T) {
-	limits := figure{name: "outage", meter: meter{unit: "s"}, bounds: bounds{1, 2}}.listLimits()
+	limits := figure{name: "outage", unit: "s", bounds: bounds{1, 2}}.listLimits()
 	for seconds, wantFalse := range map[float64]int{0: 3, 0.9: 2, 1: 0, 2: 0, 2.1: 2} {
 		falseOnes := 0
 		for _, l := range limits {

@@ -224,7 +224,7 @@ func findStream(ctx context.Context, p *lab.Process, nginx string) (string, erro
 		return "", err
 	}
 	built, dir := string(out.Stderr), ""
-	for _, word := range strings.Fields(built) {
+	for word := range strings.FieldsSeq(built) {
 		if value, ok := strings.CutPrefix(word, "--modules-path="); ok {
 			dir = value
 		}

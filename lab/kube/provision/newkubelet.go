@@ -90,7 +90,7 @@ device=$(ip -o address show to "$1" | cut -d ' ' -f 2)
 		other = "-4"
 	}
 	out, err := h.Run(ctx, lab.Cmd{Dir: "/", Argv: []string{"sh", "-c", script, "sh", n.Address, other}})
-	for _, word := range strings.Fields(string(out.Stdout)) {
+	for word := range strings.FieldsSeq(string(out.Stdout)) {
 		if n.Resolved = n.Resolved || word == "resolved"; word != "resolved" {
 			n.Second, _, _ = strings.Cut(word, "/")
 		}

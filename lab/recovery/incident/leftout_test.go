@@ -12,8 +12,8 @@ func TestOnlyAPlanThatLeavesAMemberOutAsksForAWipe(t *testing.T) {
 	read := &survey.Record{Name: "m1"}
 	gone := &survey.Record{Name: "m2", Unread: &survey.ReadFailure{}}
 	answers := &survey.Record{Name: "m3", Unread: &survey.ReadFailure{Answered: true}}
-	rebuild := plan.Option{Request: plan.Request{Action: plan.RecoverQuorum}, ReplacesAll: true}
-	start := plan.Option{Request: plan.Request{Action: plan.StartMembers}}
+	rebuild := plan.Option{Action: plan.RecoverQuorum, ReplacesAll: true}
+	start := plan.Option{Action: plan.StartMembers}
 
 	for name, c := range map[string]struct {
 		option  plan.Option

@@ -87,7 +87,7 @@ func TestMembersAreStoppedBeforeAFixLetsThemDoHarm(t *testing.T) {
 
 	withCopy := func(s adviceSite) adviceSite {
 		return s.change(func(s *found.Server) {
-			s.Copies = []found.Copy{{Place: datadir.Place{Member: "/old/member"}, Files: datadir.DataFiles{Database: true, Revision: 99}}}
+			s.Copies = []found.Copy{{Member: "/old/member", Files: datadir.DataFiles{Database: true, Revision: 99}}}
 		}, 1)
 	}
 	check("a copy has more", stopped(withCopy(expired("up, up, current"))), "^[stop m1 m2]")

@@ -29,7 +29,7 @@ type ruleCluster struct {
 func parseStates(states string) (members []memberState) {
 	for words := range strings.SplitSeq(states, ",") {
 		m := memberState{data: current, process: stopped}
-		for _, word := range strings.Fields(words) {
+		for word := range strings.FieldsSeq(words) {
 			switch oddity(word) {
 			case "up":
 				m.process = running
@@ -224,7 +224,7 @@ func TestOnlyAVacantHostJoins(t *testing.T) {
 func TestARestoreNeedsForceIfItCostsWrites(t *testing.T) {
 	check := openPlanRules(t).Check
 	// The log has three entries for the members, and then the writes a, b and c at 5, 7 and 8.
-	request := plan.RestoreRequest{Snapshot: plan.Snapshot{Revision: 3, Index: 7, Members: []etcd.Listed{{ID: 10}, {ID: 11}}}}
+	request := plan.RestoreRequest{Revision: 3, Index: 7, Members: []etcd.Listed{{ID: 10}, {ID: 11}}}
 	restore := func(c *ruleCluster) string { return c.show(c.Restore(request)) }
 	check("the cluster serves", restore(newRuleCluster("up, up, up")), "Served:true", "the cluster is running")
 	check("a majority can start", restore(newRuleCluster("behind, behind, none")), "a majority of the 3")

@@ -92,7 +92,7 @@ func (v *moves) addNode(ctx context.Context, m *lab.Node) error {
 	}
 	all := slices.Clone(main)
 	for _, key := range []string{"listen-peer-urls", "listen-client-urls", "listen-metrics-urls"} {
-		for _, raw := range strings.Split(m.Etcd.Started[key], ",") {
+		for raw := range strings.SplitSeq(m.Etcd.Started[key], ",") {
 			all = append(all, address.InURL(raw))
 		}
 	}

@@ -34,7 +34,7 @@ func TestAStartThatWouldFailAgainIsRefused(t *testing.T) {
 		"no backup has the binary": {kind: cause.NoBinary, isLooping: true, files: []File{{}}, want: lab.Fail},
 		"the data is the cause":    {kind: cause.WALDamaged, isLooping: true, want: lab.Pass},
 	} {
-		s := &found.Server{Record: survey.Record{Name: "m1", PID: c.pid}}
+		s := &found.Server{Name: "m1", PID: c.pid}
 		s.SetSaid(cause.Cause{Kind: c.kind})
 		s.Restarting = c.isLooping
 		m := &lab.Node{Name: "m1", Host: &ruletest.Host{}, Etcd: lab.Etcd{Service: previewedService{server: s}}}

@@ -73,7 +73,7 @@ func FindKnownClusters(ctx context.Context, e *lab.Env, all survey.Records, plac
 // addConfigured adds the cluster that a member would found with its settings.
 func (k *knownClusters) addConfigured(s settings.Settings) {
 	j := settings.Join{Token: s.Token(), Cluster: map[string]string{}}
-	for _, pair := range strings.Split(fmt.Sprint(s.Get("initial-cluster")), ",") {
+	for pair := range strings.SplitSeq(fmt.Sprint(s.Get("initial-cluster")), ",") {
 		if name, url, ok := strings.Cut(pair, "="); ok {
 			j.Cluster[name] = url
 		}

@@ -21,7 +21,7 @@ func ListPorts(m *lab.Node) (out []string) {
 	}
 	urls := settings.ListClientURLs(m)
 	for _, key := range []string{"listen-peer-urls", "listen-metrics-urls"} {
-		for _, raw := range strings.Split(m.Etcd.Started[key], ",") {
+		for raw := range strings.SplitSeq(m.Etcd.Started[key], ",") {
 			urls = append(urls, address.ParseURL(raw))
 		}
 	}

@@ -31,8 +31,7 @@ func isRejection(text string) bool {
 
 // isRejected tells whether the server has rejected etcdrill itself, and not this request.
 func (p probe) isRejected() bool {
-	var byKubernetes *kube.RefusedError
-	if errors.As(p.err, &byKubernetes) {
+	if byKubernetes, ok := errors.AsType[*kube.RefusedError](p.err); ok {
 		return byKubernetes.Code == http.StatusUnauthorized
 	}
 	return p.err != nil && isRejection(p.err.Error())

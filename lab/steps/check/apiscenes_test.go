@@ -8,7 +8,6 @@ import (
 	"testing"
 	"time"
 
-	"github.com/etcdrill/etcdrill/fixtures/testenv"
 	"github.com/etcdrill/etcdrill/lab"
 	"github.com/etcdrill/etcdrill/lab/etcd/fakemember"
 )
@@ -76,7 +75,7 @@ func addAPIServer(t *testing.T, m *lab.Node, serve http.HandlerFunc) {
 func showKubernetes(t *testing.T, s *stage) {
 	showStatuses(newStatuses("m1", 2))(t, s)
 	s.Spec.Kube.VirtualIP = "192.0.2.9"
-	s.Nodes[0].Host = &cannedHost{Host: testenv.Host{Address: "192.0.2.1"}, outputs: map[string]string{"ip": "2: eth0 inet 192.0.2.9/24"}}
+	s.Nodes[0].Host = &cannedHost{Address: "192.0.2.1", outputs: map[string]string{"ip": "2: eth0 inet 192.0.2.9/24"}}
 	s.Held = &lab.Held{}
 	listener, err := net.Listen("tcp", "127.0.0.1:0")
 	must(t, err)

@@ -50,9 +50,9 @@ func recordFakeMetrics(t *testing.T, s *stage) {
 	}
 	ctx := t.Context()
 	recorder := metrics.StartRecorder(ctx, recorded, []metrics.Query{
-		{Selector: metrics.Selector{Name: "errors_total"}},
-		{Selector: metrics.Selector{Name: "sync_seconds"}, During: "calm"},
-		{Selector: metrics.Selector{Name: "sync_seconds"}, During: "slow", IsQuantile: true},
+		{Name: "errors_total"},
+		{Name: "sync_seconds", During: "calm"},
+		{Name: "sync_seconds", During: "slow", IsQuantile: true},
 	}, time.Now(), io.Discard)
 	s.Env = &lab.Env{Cluster: &lab.Cluster{Nodes: recorded.Nodes}, Held: &lab.Held{}}
 	s.Held.Put(metrics.HeldName, recorder)
@@ -127,7 +127,7 @@ func recordOneMember(t *testing.T, name string, handler http.Handler) (*stage, *
 	node := &lab.Node{Name: "m1", Host: &metricsHost{}, Etcd: lab.Etcd{HealthURL: server.URL}}
 	const slower = 100 // No scrape times out, and the recorder's own ones are rare.
 	cluster := &lab.Cluster{Spec: lab.Spec{Members: 1, Slower: slower}, Nodes: []*lab.Node{node}}
-	query := metrics.Query{Selector: metrics.Selector{Name: name}, During: "step", IsAboutChanges: true}
+	query := metrics.Query{Name: name, During: "step", IsAboutChanges: true}
 	recorder := metrics.StartRecorder(t.Context(), cluster, []metrics.Query{query}, time.Now(), io.Discard)
 	s := &stage{bench: &bench{Lab: &labtest.Lab{}}}
 	s.Env = &lab.Env{Cluster: cluster, Held: &lab.Held{}}

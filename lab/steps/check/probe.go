@@ -48,8 +48,7 @@ func classify(ctx context.Context, err error) answer {
 	case errors.Is(err, context.DeadlineExceeded), isInterrupted(err):
 		return silent
 	}
-	var known rpctypes.EtcdError
-	if errors.As(err, &known) {
+	if known, ok := errors.AsType[rpctypes.EtcdError](err); ok {
 		if known.Code() == codes.Unknown {
 			return unclear
 		}
@@ -68,8 +67,7 @@ func classify(ctx context.Context, err error) answer {
 // isInterrupted tells whether a request met an election, etcd's own timeout or a broken connection.
 func isInterrupted(err error) bool {
 	code := status.Code(err)
-	var known rpctypes.EtcdError
-	if errors.As(err, &known) {
+	if known, ok := errors.AsType[rpctypes.EtcdError](err); ok {
 		code = known.Code()
 	}
 	if code == codes.Unknown {

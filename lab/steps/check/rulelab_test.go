@@ -71,7 +71,7 @@ func newRuleLab(t *testing.T, rules *ruletest.Book, scene string) *ruleLab {
 
 func (l *ruleLab) addMember(id uint64) *ruleMember {
 	name := fmt.Sprint("m", id)
-	m := &ruleMember{Member: fakemember.Member{ID: id, Leader: 1, Revision: 5}, pages: map[string]string{"readyz": "ok"}}
+	m := &ruleMember{ID: id, Leader: 1, Revision: 5, pages: map[string]string{"readyz": "ok"}}
 	m.status = lab.Status{Name: name, Up: true, ID: fmt.Sprint(id), Cluster: "1", Leader: "1", Role: "follower", Term: 2, Revision: 5}
 	for i, listed := range []string{"m1", "m2", "m3"} {
 		m.Members = append(m.Members, &pb.Member{ID: uint64(i + 1), Name: listed, PeerURLs: []string{"http://" + listed + ":2380"}})

@@ -348,7 +348,7 @@ func lastEntries(ctx context.Context, m *lab.Node) (string, []entry, error) {
 		return "", nil, err
 	}
 	var segments []string
-	for _, name := range strings.Fields(string(out.Stdout)) {
+	for name := range strings.FieldsSeq(string(out.Stdout)) {
 		if strings.HasSuffix(name, ".wal") {
 			segments = append(segments, name)
 		}

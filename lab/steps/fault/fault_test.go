@@ -264,11 +264,11 @@ func TestLinks(t *testing.T) {
 				t.Error("a client reaches it")
 			}
 		}},
-		life{"slow", &fault.Slow{Links: fault.Links{Member: on("all"), Clients: true}, Delay: 30 * time.Millisecond, Jitter: 10 * time.Millisecond}, nil},
-		life{"slow-one-way", &fault.Slow{Links: fault.Links{From: on("m1"), To: on("m2")}, Delay: 50 * time.Millisecond}, nil},
-		life{"loss", &fault.Slow{Links: fault.Links{Member: on("follower")}, Loss: 0.2}, nil},
-		life{"throttle", &fault.Throttle{Links: fault.Links{Member: on("m3"), Clients: true}, Rate: 256 << 10}, nil},
-		life{"throttle-one-way", &fault.Throttle{Links: fault.Links{From: on("m1"), To: on("m2")}, Rate: 64 << 10}, nil},
+		life{"slow", &fault.Slow{Member: on("all"), Clients: true, Delay: 30 * time.Millisecond, Jitter: 10 * time.Millisecond}, nil},
+		life{"slow-one-way", &fault.Slow{From: on("m1"), To: on("m2"), Delay: 50 * time.Millisecond}, nil},
+		life{"loss", &fault.Slow{Member: on("follower"), Loss: 0.2}, nil},
+		life{"throttle", &fault.Throttle{Member: on("m3"), Clients: true, Rate: 256 << 10}, nil},
+		life{"throttle-one-way", &fault.Throttle{From: on("m1"), To: on("m2"), Rate: 64 << 10}, nil},
 	)
 }
 
@@ -278,12 +278,12 @@ func TestLinks(t *testing.T) {
 func TestNested(t *testing.T) {
 	t.Parallel()
 	b := newBed(t, spec(3, 0))
-	slow := &fault.Slow{Links: fault.Links{Member: on("all")}, Delay: 60 * time.Millisecond}
+	slow := &fault.Slow{Member: on("all"), Delay: 60 * time.Millisecond}
 	e, book := b.inject(t, slow)
 	for _, inner := range []lab.Fault{
 		&fault.Cut{Member: on("m3"), Shape: "isolate", Mode: "drop"},
-		&fault.Slow{Links: fault.Links{From: on("m1"), To: on("m2")}, Delay: 50 * time.Millisecond},
-		&fault.Throttle{Links: fault.Links{From: on("m1"), To: on("m2")}, Rate: 32 << 10},
+		&fault.Slow{From: on("m1"), To: on("m2"), Delay: 50 * time.Millisecond},
+		&fault.Throttle{From: on("m1"), To: on("m2"), Rate: 32 << 10},
 	} {
 		e := b.env(fmt.Sprintf("inner %T", inner))
 		b.aim(inner, e)

@@ -160,8 +160,8 @@ func TestVerifyEach(t *testing.T) {
 
 func TestTargetsOfLinkFaults(t *testing.T) {
 	for want, f := range map[string]interface{ ListTargets(*lab.Env) []string }{
-		"m3":             &Slow{Links: Links{Member: selector("m3")}},
-		"m2 m1":          &Slow{Links: Links{From: selector("m2"), To: selector("m1", "m2")}},
+		"m3":             &Slow{Member: selector("m3")},
+		"m2 m1":          &Slow{From: selector("m2"), To: selector("m1", "m2")},
 		"m4 m5":          &Cut{Shape: "one-way", From: selector("m4"), To: selector("m5")},
 		"m3 m1":          &Cut{Shape: "halves", Member: selector("m3")},
 		"m1 m2 m3 m4 m5": &Cut{Shape: "ring", Member: selector("m3")},

@@ -47,7 +47,7 @@ func TestASiteThatIsCutOffKeepsItsInnerLinks(t *testing.T) {
 	}
 	heal()
 
-	gigabit, e := &fault.Throttle{Links: fault.Links{Member: named("west", "m3")}, Rate: 125_000_000}, b.env("gigabit")
+	gigabit, e := &fault.Throttle{Member: named("west", "m3"), Rate: 125_000_000}, b.env("gigabit")
 	never(t, gigabit, e, "nothing was injected")
 	b.begin(gigabit, e)()
 	rules, err := b.Links.Rules(t.Context())
@@ -103,7 +103,7 @@ func TestListsAndTheLimitsOfAContainer(t *testing.T) {
 	never(t, lists, e, "nothing was injected")
 	defer b.begin(lists, e)()
 
-	limit, e := &fault.Throttle{Links: fault.Links{Member: named("m1", "m1")}, CPU: 0.05}, b.env("cpu")
+	limit, e := &fault.Throttle{Member: named("m1", "m1"), CPU: 0.05}, b.env("cpu")
 	never(t, limit, e, "nothing was injected")
 	heal := b.begin(limit, e)
 	if evidence := findEnd(t, limit, e); evidence != "" {
@@ -119,7 +119,7 @@ func TestListsAndTheLimitsOfAContainer(t *testing.T) {
 func (b *bed) exceedMemory() {
 	t := b.t
 	var warnings []string
-	limit, e := &fault.Throttle{Links: fault.Links{Member: named("m1", "m1")}, Memory: 1 << 20}, b.env("memory")
+	limit, e := &fault.Throttle{Member: named("m1", "m1"), Memory: 1 << 20}, b.env("memory")
 	e.Journal = lab.NewJournal(nil, time.Now(), func(event lab.Event) {
 		if event.Kind == lab.EventWarning {
 			warnings = append(warnings, event.Text)

@@ -19,8 +19,8 @@ func TestAFaultThatEndsSoonIsProvedWithoutWaitingForItsDelay(t *testing.T) {
 	b := newBed(t, spec(2, 0))
 	m2 := named("m2", "m2")
 	faults := map[string]lab.Fault{
-		"slow":     &fault.Slow{Links: fault.Links{Member: m2}, Delay: time.Hour},
-		"throttle": &fault.Throttle{Links: fault.Links{Member: m2}, Rate: 4 << 10},
+		"slow":     &fault.Slow{Member: m2, Delay: time.Hour},
+		"throttle": &fault.Throttle{Member: m2, Rate: 4 << 10},
 	}
 	order := []string{"throttle", "slow"} // The delayed messages of the last one never arrive.
 	if b.Capabilities.Lacks([]lab.Capability{lab.CapTrace}) == nil {

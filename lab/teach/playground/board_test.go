@@ -104,7 +104,7 @@ func TestOnlyWhatCanWorkIsOffered(t *testing.T) {
 	want := func(offered, withheld string) {
 		t.Helper()
 		ids := s.listIDs()
-		for _, id := range strings.Fields(offered + " " + withheld) {
+		for id := range strings.FieldsSeq(offered + " " + withheld) {
 			if slices.Contains(ids, id) != slices.Contains(strings.Fields(offered), id) {
 				t.Errorf("%s is wrong in %v", id, ids)
 			}

@@ -117,8 +117,7 @@ type failed struct {
 // JSON on standard output. It returns the exit code.
 func PrintError(stdout, stderr io.Writer, asJSON bool, err error, words Wording) int {
 	out := failed{Verdict: lab.Error, Code: exit.Trouble, Error: words.OfError(err)}
-	var e *exit.Error
-	if errors.As(err, &e) {
+	if e, ok := errors.AsType[*exit.Error](err); ok {
 		out.Code, out.Hint = e.Code, words.OfMessage(e.Hint)
 	}
 	if out.Error == "" {
@@ -128,8 +127,7 @@ func PrintError(stdout, stderr io.Writer, asJSON bool, err error, words Wording)
 		out.Verdict = lab.Fail
 	}
 	if asJSON {
-		var f *lab.Failure
-		if errors.As(err, &f) {
+		if f, ok := errors.AsType[*lab.Failure](err); ok {
 			out.Want, out.Got = f.Want, f.Got
 		}
 		if json.NewEncoder(Verbatim(stdout)).Encode(out) == nil {

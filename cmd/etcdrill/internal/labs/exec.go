@@ -60,8 +60,7 @@ that member. If you don't name a member, it uses the first one that responds.`,
 		out, err := m.Host.Run(cmd.Context(), run)
 		_, _ = cli.ForData(a.Out).Write(out.Stdout)
 		_, _ = cli.ForData(a.Err).Write(out.Stderr)
-		var e *lab.ExitError
-		if errors.As(err, &e) {
+		if e, ok := errors.AsType[*lab.ExitError](err); ok {
 			return &exit.Error{Code: exit.Fail, Text: fmt.Sprintf("%s ended with %d", lab.Quote(argv), e.Code)}
 		}
 		return err

@@ -58,7 +58,7 @@ func TestScreenWithoutAPlanLeadsWithTheNextStep(t *testing.T) {
 	} {
 		a := typeCommand(t, "recover --lab x --lose-writes --confirm abcdef")
 		var out strings.Builder
-		assessment := &incident.Assessment{Diagnosis: diagnosis.Diagnosis{Verdict: lab.Fail, Findings: c.findings}, Refused: c.refused}
+		assessment := &incident.Assessment{Verdict: lab.Fail, Findings: c.findings, Refused: c.refused}
 		if c.refused != nil {
 			assessment.Refusal = c.refused.Error()
 		}

@@ -10,7 +10,7 @@ import (
 
 // parseSettings takes variables, flags and keys as NAME=value.
 func parseSettings(text string) (given []Setting) {
-	for _, word := range strings.Fields(text) {
+	for word := range strings.FieldsSeq(text) {
 		name, value, _ := strings.Cut(word, "=")
 		s := Setting{Name: name, Flag: settings.FlagOf(settings.KeyFor(name)), Value: value}
 		if strings.HasPrefix(name, "GO") {

@@ -68,7 +68,7 @@ func TestACopyThatMayHaveMoreIsNeverOverlooked(t *testing.T) {
 
 	s = add(newRuleSite().failed(cause.WALDamaged, 1), "/old", 4711)
 	s.all(func(m *found.Server) {
-		m.Copies = append(m.Copies, found.Copy{Place: datadir.Place{Member: "/d"}, InUse: true, Changed: today})
+		m.Copies = append(m.Copies, found.Copy{Member: "/d", InUse: true, Changed: today})
 	})
 	check("sound data comes first", s, "first: m2:/d (revision 4711", "ago), m1:/d", "another disk: save]")
 	check("a stopped member is packed", s.stopped(2), "tar -czf")

@@ -126,7 +126,7 @@ func TestOnlyDataThatWasSeenOutweighsACopy(t *testing.T) {
 	check := ruletest.Phrases(t)
 	copyAt := func(revision int64) found.Copy {
 		files := datadir.DataFiles{WAL: true, Database: revision > 0, Revision: revision}
-		return found.Copy{Place: datadir.Place{Member: fmt.Sprintf("/%d/member", revision)}, Files: files}
+		return found.Copy{Member: fmt.Sprintf("/%d/member", revision), Files: files}
 	}
 	s := newRuleSite().refusing(etcd.NoAnswer, 1, 2).blank(3)
 	check("members without a known WAL", s.cluster().mayBeNewer(stored{copyAt(0), s.server(3)}), "true")
@@ -165,7 +165,7 @@ func TestAPeerURLIsCorrectedOnlyForTheOneServerThatWouldJoin(t *testing.T) {
 		s := newRuleSite().thirdRemoved().wiped(3)
 		c := s.cluster()
 		change(s)
-		_, isMislisted := c.findMislisted(member{Listed: etcd.Listed{PeerURLs: []string{"https://10.0.0.3:9"}}})
+		_, isMislisted := c.findMislisted(member{PeerURLs: []string{"https://10.0.0.3:9"}})
 		if isMislisted != (name == "alone") {
 			t.Errorf("%s: %t", name, isMislisted)
 		}

@@ -24,7 +24,7 @@ func TestCommandsInALab(t *testing.T) {
 	}
 	ended := func(exit string, kind cause.Kind) *found.Server {
 		return &found.Server{Manager: &found.Manager{},
-			Record: survey.Record{Wanted: true, Data: survey.Present, Exit: exit, Cause: cause.Cause{Kind: kind}}}
+			Wanted: true, Data: survey.Present, Exit: exit, Cause: cause.Cause{Kind: kind}}
 	}
 	empty := ended("", "")
 	empty.Data = survey.Missing

@@ -26,7 +26,7 @@ type ruleSite struct {
 }
 
 func newRuleSite() *ruleSite {
-	s := &ruleSite{Survey: Survey{Access: ByHosts, At: today, Hosts: newHosts()}}
+	s := &ruleSite{Access: ByHosts, At: today, Hosts: newHosts()}
 	s.report.Commits = health.Proof{Result: health.Proved, Detail: "commits"}
 	s.report.Agreement = health.Proof{Result: health.Proved, Detail: "agreement"}
 	manager := &found.Manager{Name: "unit", Start: []lab.Advice{lab.Script("look"), lab.Script("start")},

@@ -21,7 +21,7 @@ func startReplica(t *testing.T, name string, keysAndValues ...string) *Replica {
 	dial := func(ctx context.Context) (net.Conn, error) {
 		return b.Nodes[0].Host.Dial(ctx, address.HostPort(b.Nodes[0].Etcd.LocalURL))
 	}
-	return &Replica{Status: lab.Status{Name: name}, URL: "http://" + name + ".invalid:2379", Dial: dial}
+	return &Replica{Name: name, URL: "http://" + name + ".invalid:2379", Dial: dial}
 }
 
 //test:needs labs
@@ -29,7 +29,7 @@ func TestReplicasThatDisagreeNeedAChoice(t *testing.T) {
 	full := startReplica(t, "full", "a", "1")
 	empty := startReplica(t, "empty")
 	other := startReplica(t, "other", "a", "2")
-	held := &Replica{Status: lab.Status{Name: "held", Error: "it is held"}, State: "held"}
+	held := &Replica{Name: "held", Error: "it is held", State: "held"}
 	bare := &lab.Cluster{Spec: lab.Spec{Adopt: &lab.Adopt{Direct: &lab.Direct{}}}}
 	c := AskReplicas(t.Context(), bare, nil, []*Replica{full, empty, other, held})
 
@@ -85,8 +85,8 @@ func TestReplicasAreComparedWithTheMemberList(t *testing.T) {
 		{[]etcd.Listed{self, {ID: 2, Name: "etcd-10"}}, []string{"up", "crashed", "unknown"}},
 	} {
 		c := Replicas{All: []*Replica{
-			{Status: lab.Status{Name: "etcd-0", Up: true, ID: self.HexID()}, State: "up", Record: survey.Record{Members: want.list}},
-			{Status: lab.Status{Name: "etcd-1"}, State: "crashed"},
+			{Name: "etcd-0", Up: true, ID: self.HexID(), State: "up", Record: survey.Record{Members: want.list}},
+			{Name: "etcd-1", State: "crashed"},
 		}}
 		c.compareWithList()
 		if !slices.EqualFunc(c.All, want.states, func(r *Replica, state string) bool { return r.State == state }) {

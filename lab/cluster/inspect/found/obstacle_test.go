@@ -25,8 +25,8 @@ func TestAnObstacleIsCertainOnlyIfItIsStillSeen(t *testing.T) {
 		"a script may set it":     {Server{command: Command{Argv: argv}, Files: []string{"start.sh"}}, shadowed, possible},
 		"the binary is missing":   {Server{lacksBinary: true}, cause.Cause{Kind: cause.NoBinary}, certain},
 		"some binary is there":    {Server{}, cause.Cause{Kind: cause.NoBinary}, possible},
-		"a crash loop":            {Server{Record: survey.Record{Restarting: true}}, cause.Cause{Kind: cause.UnknownFlag}, certain},
-		"new data mends the loop": {Server{Record: survey.Record{Restarting: true}}, cause.Cause{Kind: cause.WALDamaged}, none},
+		"a crash loop":            {Server{Restarting: true}, cause.Cause{Kind: cause.UnknownFlag}, certain},
+		"new data mends the loop": {Server{Restarting: true}, cause.Cause{Kind: cause.WALDamaged}, none},
 	} {
 		obstacle := c.server.FindObstacle(t.Context(), &ruletest.Host{}, c.cause)
 		got := none

@@ -12,7 +12,7 @@ func TestAClosedParentIsBlamedOnlyUntilItIsOpened(t *testing.T) {
 	check := ruletest.Phrases(t)
 	const dir = "/srv/etcd/default.etcd"
 	retest := func(line, closed string, hasDir bool) string {
-		s := &Server{User: "etcd", DataDir: dir, Record: survey.Record{Data: survey.Missing, HasDir: hasDir}}
+		s := &Server{User: "etcd", DataDir: dir, Data: survey.Missing, HasDir: hasDir}
 		s.Settings.DataDir = dir
 		s.Cause = cause.Cause{Kind: cause.Permission, Line: line}
 		s.retestCause(t.Context(), &ruletest.Host{Prints: map[string]string{"": closed}})

@@ -28,7 +28,7 @@ func TestOnlyVotersThatReachEachOtherAreAQuorum(t *testing.T) {
 	} {
 		var hosts []Host
 		for id, answer := range c.answers {
-			s := &Server{Record: survey.Record{PID: 7, Member: id, Members: list, Answer: answer}}
+			s := &Server{PID: 7, Member: id, Members: list, Answer: answer}
 			hosts = append(hosts, Host{Servers: []*Server{s}, Reached: c.reached})
 		}
 		if MayHaveQuorum(hosts) != c.quorum || MayElect(hosts) != c.election {

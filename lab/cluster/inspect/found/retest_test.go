@@ -1,6 +1,7 @@
 package found
 
 import (
+	"maps"
 	"os"
 	"path/filepath"
 	"strconv"
@@ -35,15 +36,13 @@ func (u failedUnit) retest(t *testing.T) string {
 	s := &Server{Unit: "etcd.service", User: "etcd", DataDir: "/var/lib/etcd"}
 	s.Supervision.Definition = s.Unit
 	s.unit = SystemdUnit{"Id": s.Unit, "FragmentPath": unitFile, "DropInPaths": dropIn, "EnvironmentFiles": envFile + " (ignore_errors=no)"}
-	for key, value := range u.properties {
-		s.unit[key] = value
-	}
+	maps.Copy(s.unit, u.properties)
 	if u.runs {
 		s.PID = 7
 	}
 	s.Wanted = true
 	s.Pressure.MemoryLimit, _ = strconv.ParseInt(s.unit["MemoryMax"], 10, 64)
-	r := &Reader{ctx: t.Context(), host: h, facts: facts{contents: map[string][]byte{"/etc/etcd.yml": []byte(u.config)}}}
+	r := &Reader{ctx: t.Context(), host: h, contents: map[string][]byte{"/etc/etcd.yml": []byte(u.config)}}
 	r.ReadSettings(s, Command{Argv: strings.Fields("etcd " + u.flags), Env: parseEnvironmentFile(u.variables), Dir: "/"})
 
 	s.explainLog([]byte("Starting etcd.service...\n" + u.log))

@@ -91,7 +91,7 @@ func (s serviceSection) readStart() (command Command, _ error) {
 		}
 		command.Env = append(command.Env, variables...)
 	}
-	for _, name := range strings.Fields(strings.Join(s["UnsetEnvironment"], " ")) {
+	for name := range strings.FieldsSeq(strings.Join(s["UnsetEnvironment"], " ")) {
 		command.Env = slices.DeleteFunc(command.Env, func(variable string) bool { return hasVariable([]string{variable}, name) })
 	}
 	words, err := splitWords("ExecStart", strings.TrimLeft(s.last("ExecStart"), "-+!:"))

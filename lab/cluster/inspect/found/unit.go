@@ -116,7 +116,7 @@ func (u SystemdUnit) listDropInDirs() []string {
 // mounts are the directories that the unit sees at other paths than the host.
 func (u SystemdUnit) mounts() []Mount {
 	var out []Mount
-	for _, word := range strings.Fields(u["BindPaths"] + " " + u["BindReadOnlyPaths"]) {
+	for word := range strings.FieldsSeq(u["BindPaths"] + " " + u["BindReadOnlyPaths"]) {
 		if f := strings.Split(strings.TrimPrefix(word, "-"), ":"); len(f) > 1 && path.IsAbs(f[1]) {
 			out = append(out, Mount{Host: f[0], Inside: f[1]})
 		}

@@ -10,8 +10,8 @@ import (
 )
 
 func TestSidesNameTheKeysThatDiffer(t *testing.T) {
-	a := &Record{Name: "a", History: History{Values: datadir.StoredKeys{"same": 1, "changed": 2, "added": 3}}}
-	b := &Record{Name: "b", History: History{Values: datadir.StoredKeys{"same": 1, "changed": 4}}}
+	a := &Record{Name: "a", Values: datadir.StoredKeys{"same": 1, "changed": 2, "added": 3}}
+	b := &Record{Name: "b", Values: datadir.StoredKeys{"same": 1, "changed": 4}}
 	for i, want := range []string{`2 keys ("added", "changed")`, `1 key ("changed")`} {
 		if got := newSplit([]Records{{a}, {b}}).Sides[i].String(); !strings.Contains(got, want) {
 			t.Errorf("%s: want %s", got, want)
@@ -28,8 +28,8 @@ func TestSidesNameTheKeysThatDiffer(t *testing.T) {
 }
 
 func TestRecordedSurveyHasNoKeyNames(t *testing.T) {
-	a := &Record{Name: "a", Only: "secret", History: History{LastKey: "secret", Values: datadir.StoredKeys{"secret": 4711}}}
-	b := &Record{Name: "b", History: History{Values: datadir.StoredKeys{}}}
+	a := &Record{Name: "a", Only: "secret", LastKey: "secret", Values: datadir.StoredKeys{"secret": 4711}}
+	b := &Record{Name: "b", Values: datadir.StoredKeys{}}
 	a.Split = new(newSplit([]Records{{a}, {b}}))
 	data, err := json.Marshal(a)
 	if err != nil || regexp.MustCompile("secret|4711").Match(data) {

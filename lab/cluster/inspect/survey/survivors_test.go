@@ -8,7 +8,7 @@ import (
 )
 
 func withLog(name string, term, index uint64) *Record {
-	return &Record{Name: name, History: History{Log: datadir.Log{End: datadir.Position{Term: term, Index: index}}}}
+	return &Record{Name: name, Log: datadir.Log{End: datadir.Position{Term: term, Index: index}}}
 }
 
 // A leader may answer a client, and die before any follower learns that the write is committed.

@@ -9,7 +9,6 @@ import (
 	"github.com/etcdrill/etcdrill/fixtures/ruletest"
 	"github.com/etcdrill/etcdrill/lab"
 	"github.com/etcdrill/etcdrill/lab/cluster/supervisor"
-	"github.com/etcdrill/etcdrill/lab/etcd/settings"
 	"github.com/etcdrill/etcdrill/lab/kube"
 )
 
@@ -28,7 +27,7 @@ func TestOnlyOneSupervisorHasAMemberThatMoves(t *testing.T) {
 	root := ruletest.NewRoot(t)
 	pod, service := &fakeProcess{}, &fakeProcess{}
 	e := &movableEtcd{lab: "x", root: root.Dir, file: root.Dir + "/runner", pod: pod, service: service, unit: movedUnit}
-	e.member = &supervisor.Member{Start: settings.Start{DataDir: root.Dir + "/data"}}
+	e.member = &supervisor.Member{DataDir: root.Dir + "/data"}
 	install := func() string { return root.Outcome(e.InstallService(t.Context()), supervisor.UnitDir+"/*") }
 	check("a service needs no other", install(), "ok [] []")
 	e.isPod.Store(true)

@@ -147,7 +147,7 @@ func (f *fakeNode) serveRead(w http.ResponseWriter, r *http.Request) {
 	case "GET /proxy/apis/apps/v1/namespaces/shop/statefulsets/etcd":
 		answer = f.set
 	case "GET /proxy/apis/apps/v1/statefulsets":
-		answer = apps.StatefulSetList{Items: []apps.StatefulSet{f.set, {ObjectMeta: meta.ObjectMeta{Name: "postgres"}}}}
+		answer = apps.StatefulSetList{Items: []apps.StatefulSet{f.set, {Name: "postgres"}}}
 	case "GET /proxy/api/v1/namespaces/shop/pods/etcd-0":
 		if f.lag--; f.lag == 0 {
 			f.pod.Status.ObservedGeneration = f.pod.Generation

@@ -127,7 +127,7 @@ func TestAPodIsDeletedOnlyIfItsReturnIsCertain(t *testing.T) {
 		"an unread volume":    func(f *fakeNode, _ *core.Node) { f.objects["exec"] = http.StatusForbidden },
 	} {
 		f := newFakeNode(t).withTool()
-		node := &core.Node{ObjectMeta: meta.ObjectMeta{Name: "node1"}}
+		node := &core.Node{Name: "node1"}
 		node.Status.Conditions = []core.NodeCondition{{Type: core.NodeReady, Status: core.ConditionTrue}}
 		f.objects = map[string]any{"node1": node, "nodes": core.NodeList{Items: []core.Node{*node}}}
 		f.pod.Spec.Volumes = []core.Volume{{Name: "scratch"}}

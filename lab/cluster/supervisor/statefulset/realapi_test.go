@@ -31,8 +31,8 @@ func TestVisitsOnARealAPIServer(t *testing.T) {
 	server := kube.Servers(labtest.Up(t, 1, 0, func(s *lab.Spec) { s.Kube.ControlPlanes = 1 }).Cluster)[0]
 	api := realAPI{server: server}
 	testenv.Must(t,
-		api.send(http.MethodPost, "/api/v1/namespaces", core.Namespace{ObjectMeta: meta.ObjectMeta{Name: "shop"}}),
-		api.send(http.MethodPost, shopPath+"/serviceaccounts", core.ServiceAccount{ObjectMeta: meta.ObjectMeta{Name: "default"}}))
+		api.send(http.MethodPost, "/api/v1/namespaces", core.Namespace{Name: "shop"}),
+		api.send(http.MethodPost, shopPath+"/serviceaccounts", core.ServiceAccount{Name: "default"}))
 
 	for _, v := range listVisits() {
 		t.Run(v.name, func(t *testing.T) {
@@ -69,7 +69,7 @@ func (a realAPI) createSet() error {
 }
 
 func (a realAPI) createPod() error {
-	object := core.Pod{ObjectMeta: meta.ObjectMeta{Name: "etcd-0", Labels: a.node.pod.Labels}, Spec: a.node.set.Spec.Template.Spec}
+	object := core.Pod{Name: "etcd-0", Labels: a.node.pod.Labels, Spec: a.node.set.Spec.Template.Spec}
 	object.Spec.Containers = a.node.pod.Spec.Containers
 	return errors.Join(a.send(http.MethodPost, shopPath+"/pods", object), a.syncPod())
 }

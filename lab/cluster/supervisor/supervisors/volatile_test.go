@@ -5,7 +5,6 @@ import (
 	"testing"
 
 	"github.com/etcdrill/etcdrill/lab/cluster/inspect/found"
-	"github.com/etcdrill/etcdrill/lab/cluster/inspect/survey"
 )
 
 func TestDataThatEndsWithItsPodOrUnitIsVolatile(t *testing.T) {
@@ -24,7 +23,7 @@ func TestDataThatEndsWithItsPodOrUnitIsVolatile(t *testing.T) {
 		"PrivateTmp": {volume: found.Mount{Inside: "/data", Host: "/tmp/systemd-private-1-etcd.service/tmp"}, unit: "etcd.service",
 			want: "PrivateTmp"},
 	} {
-		s := &found.Server{Unit: c.unit, InPod: c.unit == "", Mounts: []found.Mount{root, c.volume}, Record: survey.Record{PID: 7}}
+		s := &found.Server{Unit: c.unit, InPod: c.unit == "", Mounts: []found.Mount{root, c.volume}, PID: 7}
 		s.Settings.DataDir = "/data"
 		s.Settings.All = map[string]string{"wal-dir": c.wal}
 		s.Assign(All())

@@ -13,7 +13,6 @@ import (
 	"github.com/etcdrill/etcdrill/fixtures/ruletest"
 	"github.com/etcdrill/etcdrill/lab"
 	"github.com/etcdrill/etcdrill/lab/cluster/supervisor"
-	"github.com/etcdrill/etcdrill/lab/etcd/settings"
 )
 
 // onSystemctl fails for the verb in the file "refused", and shows the process in "pid" while it exists.
@@ -33,7 +32,7 @@ type controlledUnit struct {
 
 func newControlledUnit(t *testing.T) controlledUnit {
 	u := controlledUnit{Root: ruletest.NewRoot(t), t: t}
-	member := &supervisor.Member{Enabled: true, Start: settings.Start{Config: u.Dir + "/config", DataDir: u.Dir + "/data"}}
+	member := &supervisor.Member{Enabled: true, Config: u.Dir + "/config", DataDir: u.Dir + "/data"}
 	u.foundEtcd = newFoundEtcd(supervisor.Program{Unit: "fake", Dir: u.Dir, Config: member.Config, Member: member})
 	u.dropIn = u.Dir + "/drop-in"
 	u.Write("on-systemctl", onSystemctl)

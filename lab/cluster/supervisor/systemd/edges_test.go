@@ -13,8 +13,8 @@ import (
 func TestAUnitGetsOnlyTheFilesThatItsSettingsNeed(t *testing.T) {
 	check := ruletest.Phrases(t)
 	root := ruletest.NewRoot(t)
-	member := &supervisor.Member{Start: settings.Start{DataDir: root.Dir, All: map[string]string{"name": "a"}}}
-	u := &foundEtcd{unit: unit{name: "etcdrill-test.service"}, config: root.Dir + "/config", found: member}
+	member := &supervisor.Member{DataDir: root.Dir, All: map[string]string{"name": "a"}}
+	u := &foundEtcd{name: "etcdrill-test.service", config: root.Dir + "/config", found: member}
 	same, err := settings.Found(&lab.Node{Etcd: lab.Etcd{Started: member.All}}).Text()
 	check("its settings", err, "^ok")
 	plan := func(more string) string {

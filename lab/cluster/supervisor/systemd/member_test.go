@@ -23,7 +23,7 @@ func TestSettingsOfFoundUnit(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	u := &foundEtcd{unit: unit{name: "etcd.service"}, found: &supervisor.Member{Start: config, Binary: "/opt/etcd-3.5/etcd"}}
+	u := &foundEtcd{name: "etcd.service", found: &supervisor.Member{Start: config, Binary: "/opt/etcd-3.5/etcd"}}
 	if _, err := (Supervisor{}).Adopt(&found.Server{OnDisk: &found.Server{Binary: "/usr/local/bin/etcd"}}, u.found); err != nil {
 		t.Fatal(err)
 	}

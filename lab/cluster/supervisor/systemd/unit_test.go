@@ -10,7 +10,6 @@ import (
 	"github.com/etcdrill/etcdrill/fixtures/testenv"
 	"github.com/etcdrill/etcdrill/lab"
 	"github.com/etcdrill/etcdrill/lab/cluster/inspect/found"
-	"github.com/etcdrill/etcdrill/lab/cluster/inspect/survey"
 	"github.com/etcdrill/etcdrill/lab/cluster/supervisor"
 )
 
@@ -124,7 +123,7 @@ func TestProcessBesideItsUnitProvesNoRestart(t *testing.T) {
 		{"failed", "failed", true},
 		{"activating", "auto-restart", true},
 	} {
-		s := &found.Server{Unit: "kv.service", Record: survey.Record{PID: 7}}
+		s := &found.Server{Unit: "kv.service", PID: 7}
 		noteUnit(s, found.SystemdUnit{"ActiveState": c.state, "SubState": c.substate})
 		if s.NextStart.ByHand != c.byHand || (s.NextStart.Untested != "") != c.byHand {
 			t.Errorf("%+v: %+v", c, s.NextStart)
