@@ -194,42 +194,18 @@ func Check(v any) error {
 // pointer to a struct; setting a Field changes it. Those of an embedded struct
 // are among them.
 func Fields(v any) []Field {
-	var out []Field
 	rv := reflect.ValueOf(v).Elem()
-	for i := range rv.NumField() {
-		sf := rv.Type().Field(i)
-		key := sf.Tag.Get("yaml")
-		if key == "-" || !sf.IsExported() {
-			continue
+	zeros, _ := v.(lab.ZeroMarker)
+	declared := listDeclared(rv.Type())
+	out := make([]Field, 0, len(declared))
+	for _, d := range declared {
+		value := rv.Field(d.index)
+		if !d.isEmbedded {
+			d.value, d.zeros = value, zeros
+			out = append(out, d.Field)
+		} else if inner := embeddedStruct(value); inner != nil {
+			out = append(out, Fields(inner)...)
 		}
-		if sf.Anonymous { // its fields are ours, as in Go
-			if inner := embeddedStruct(rv.Field(i)); inner != nil {
-				out = append(out, Fields(inner)...)
-			}
-			continue
-		}
-		if key == "" {
-			key = strings.ToLower(sf.Name)
-		}
-		f := Field{
-			Key: key, Doc: sf.Tag.Get("doc"), Default: sf.Tag.Get("default"), Need: sf.Tag.Get("need") != "",
-			Type: typeName(sf.Type), Min: sf.Tag.Get("min"), Max: sf.Tag.Get("max"), Below: sf.Tag.Get("below") != "", value: rv.Field(i), name: sf.Name,
-		}
-		f.zeros, _ = v.(lab.ZeroMarker)
-		f.refusesZero = sf.Tag.Get("zero") == "no"
-		f.tag = sf.Tag
-		if words := sf.Tag.Get("oneof"); words != "" {
-			if f.OneOf = strings.Fields(words); words == "PROGRAMS" {
-				f.OneOf = nil
-				for _, p := range lab.Programs {
-					f.OneOf = append(f.OneOf, p.Name)
-				}
-			}
-			if slices.ContainsFunc(f.OneOf, func(w string) bool { return !strings.Contains(f.Doc, w) }) {
-				f.Doc += ": " + f.expected()
-			}
-		}
-		out = append(out, f)
 	}
 	return out
 }
