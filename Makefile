@@ -43,7 +43,7 @@ CHOSEN = -vet=off $(if $(RUN),-v -run '$(value RUN)',-short) -timeout 20m -p 4 -
 test: GOFLAGS += '-toolexec=env GOGC=off GOMEMLIMIT=512MiB'
 test: build ## all packages, quick: no Docker, no network, no root; CHANGED=1, PKG=./lab/judge or RUN=TestName chooses some
 ifeq ($(CHANGED)$(PKG)$(RUN),)
-	$(BINARY) $(call tests,./...,-short -timeout 10m -p 3 -parallel 2)
+	$(BINARY) GOGC=400 $(call tests,./...,-short -timeout 10m -p 3 -parallel 2)
 	$(BINARY) $(ETCDTEST) test -vet=off -short ./...
 else
 	@packages=$$($(if $(CHANGED),$(GO) run ./cmd/tools/affected,echo $(or $(PKG),./...))) || exit; ours=; \

@@ -7,6 +7,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/etcdrill/etcdrill/fixtures/testenv"
 	"github.com/etcdrill/etcdrill/lab"
 	"github.com/etcdrill/etcdrill/lab/drill"
 	"github.com/etcdrill/etcdrill/lab/engine"
@@ -17,8 +18,9 @@ import (
 // Every seed gives a drill that can be parsed, whose settings the release has, and whose members are
 // counted right. The same seed gives the same text.
 //
-//test:needs speed
+//test:needs labs speed
 func TestGenerate(t *testing.T) {
+	testenv.SkipIfQuick(t)
 	catalog := engine.NewCatalog()
 	used, texts := map[string]int{}, map[string]bool{}
 	for n := range uint64(3000) {

@@ -4,14 +4,16 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/etcdrill/etcdrill/fixtures/testenv"
 	"github.com/etcdrill/etcdrill/lab/drill"
 	"github.com/etcdrill/etcdrill/lab/engine"
 )
 
 // Smaller drills are valid, do less, and never lose the disks of several members.
 //
-//test:needs speed
+//test:needs labs speed
 func TestSmaller(t *testing.T) {
+	testenv.SkipIfQuick(t)
 	catalog := engine.NewCatalog()
 	target := Target{Etcd: "3.6.16", UpgradeTo: "3.7.4", SlowDisks: true}
 	tried := 0

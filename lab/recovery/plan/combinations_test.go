@@ -10,6 +10,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/etcdrill/etcdrill/fixtures/testenv"
 	"github.com/etcdrill/etcdrill/lab"
 	"github.com/etcdrill/etcdrill/lab/cluster/inspect/diagnosis"
 	"github.com/etcdrill/etcdrill/lab/cluster/inspect/survey"
@@ -19,7 +20,10 @@ import (
 
 // Each combination of member states is surveyed, diagnosed and planned. Each plan runs on the model, to its end and with a failure
 // at each step. Whatever that leaves is a combination again.
+//
+//test:needs labs
 func TestEveryCombinationOfUpToThreeMembers(t *testing.T) {
+	testenv.SkipIfQuick(t)
 	t.Parallel()
 	c := newChecker(t)
 	forEachCombination(func(members []memberState) {
@@ -43,7 +47,9 @@ func forEachCombination(check func([]memberState)) {
 	extend(nil, 0)
 }
 
+//test:needs labs
 func TestSampleOfFiveMembersAndBrokenLinks(t *testing.T) {
+	testenv.SkipIfQuick(t)
 	t.Parallel()
 	c := newChecker(t)
 	for n := range 3000 {

@@ -6,6 +6,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/etcdrill/etcdrill/fixtures/testenv"
 	"github.com/etcdrill/etcdrill/lab"
 	"github.com/etcdrill/etcdrill/lab/cluster/inspect/diagnosis"
 	"github.com/etcdrill/etcdrill/lab/recovery/plan"
@@ -40,7 +41,10 @@ func (h *host) block(o obstacle) {
 }
 
 // Each combination of three members gets one of the obstacles, and with ALL=1 each.
+//
+//test:needs labs
 func TestAdviceInEveryCombinationOfUpToThreeMembers(t *testing.T) {
+	testenv.SkipIfQuick(t)
 	t.Parallel()
 	c := newChecker(t)
 	forEachCombination(func(members []memberState) {
