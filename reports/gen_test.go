@@ -22,9 +22,6 @@ import (
 
 var began = time.Date(2026, 11, 12, 14, 3, 7, 0, time.UTC)
 
-//go:fix inline
-func ptr[T any](v T) *T { return new(v) }
-
 // sample is a run directory in the making.
 type sample struct {
 	events []lab.Event

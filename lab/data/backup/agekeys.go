@@ -32,6 +32,7 @@ func (p Packing) recipients() (out []age.Recipient, err error) {
 			if hasPrefixFold(line, secretKeyPrefix) {
 				return nil, lab.KeyErrorf("{recipients}: %sthis is a secret key. `age-keygen -y FILE` prints its public key", place(i))
 			}
+			//lint:ignore SA1019 people have X25519 keys, and this takes post-quantum ones too
 			parsed, err := age.ParseRecipients(strings.NewReader(strings.ToLower(line)))
 			if err != nil { // the line may be a secret
 				return nil, lab.KeyErrorf("{recipients}: %sexpected age public keys, such as age1…, but this one is incomplete or of another type", place(i))
@@ -64,6 +65,7 @@ func readKeyLines(file string) ([]string, error) {
 
 // NewIdentity makes a file with an age secret key, and returns its public key. It never replaces a file.
 func NewIdentity(file string) (string, error) {
+	//lint:ignore SA1019 age refuses a post-quantum key beside the X25519 keys that a drill may name
 	id, err := age.GenerateX25519Identity()
 	if err != nil {
 		return "", err

@@ -10,6 +10,7 @@ import (
 )
 
 func TestKeyFilesAsPeopleSaveThem(t *testing.T) {
+	//lint:ignore SA1019 people have such keys
 	id, err := age.GenerateX25519Identity()
 	if err != nil {
 		t.Fatal(err)

@@ -172,6 +172,7 @@ func TestThereAndBack(t *testing.T) {
 // keys makes an age identity file, and its public key.
 func keys(t *testing.T) (file, public string) {
 	t.Helper()
+	//lint:ignore SA1019 people have such keys
 	id, err := age.GenerateX25519Identity()
 	if err != nil {
 		t.Fatal(err)

@@ -81,6 +81,7 @@ func TestKubeBackup(t *testing.T) {
 		}
 		return args["--"+name]
 	}
+	//lint:ignore SA1019 people have such keys
 	key, err := age.GenerateX25519Identity()
 	if err != nil {
 		t.Fatal(err)

@@ -21,6 +21,7 @@ import (
 func isOnSilentNode(object *core.Pod) bool {
 	isOverdue := object.DeletionTimestamp != nil && time.Since(object.DeletionTimestamp.Time) > time.Minute
 	isOverruled := hasCondition(object, core.ContainersReady, core.ConditionTrue) && hasCondition(object, core.PodReady, core.ConditionFalse)
+	//lint:ignore SA1019 the API still allows this phase
 	return isOverdue || object.Status.Phase == core.PodUnknown || isOverruled && len(object.Spec.ReadinessGates) == 0
 }
 
