@@ -64,13 +64,12 @@ func (n needs) find(word string, all bool) (tests []testID) {
 	return tests
 }
 
-// listPackages puts cmd last, because it stands on the others.
+// listPackages puts cmd first, because it takes longest.
 func listPackages(tests []testID) (packages []string) {
 	for _, id := range tests {
 		packages = append(packages, id.pkg)
 	}
 	slices.Sort(packages)
-	slices.Reverse(packages)
 	return slices.Compact(packages)
 }
 

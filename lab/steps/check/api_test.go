@@ -23,6 +23,9 @@ type apiHost struct {
 }
 
 func (h apiHost) Dial(ctx context.Context, address string) (net.Conn, error) {
+	if !strings.HasPrefix(address, "example.com:") { // that of httptest
+		return h.Host.Dial(ctx, address)
+	}
 	return h.transport.DialContext(ctx, "tcp", address)
 }
 
