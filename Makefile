@@ -192,7 +192,7 @@ test-drivers: kind-image etcd-releases ## one drill each on docker, ssh and kind
 	fixtures/node/machines harden $(MACHINES) $(LAB_PORTS)
 	PATH="$(KIND):$$PATH" ETCDRILL_KIND_CONFIG=$(KIND)/config.yaml $(BACKEND) $(call tests,needs=drivers,-count 1 -timeout 20m); \
 	code=$$?; fixtures/node/machines down $(MACHINES); \
-	rm -rf bin/recover; $(GO) run ./cmd/tools/incidents -out bin/recover -seeds 130 && exit $$code
+	rm -rf bin/recover; $(GO) run ./cmd/tools/incidents -out bin/recover -seeds 1021 && exit $$code
 
 test-docker: build ## containers as hosts; needs a container engine; ALL=1: also operations killed at all records
 	$(BACKEND) $(call tests,needs=docker,-timeout 30m -p 1)
@@ -224,7 +224,7 @@ test-zoo: node-image ## clusters as kubeadm and k3s set them up: what doctor say
 # `go doc ./cmd/tools/incidents`. With SEEDS, the same command continues an interrupted round.
 test-incidents: node-image etcd-releases ## recover on a generated incident; ALL=1: on three; SEEDS=3001-3054 chooses others
 	$(if $(SEEDS),$(MAKE) kind-image,rm -rf bin/incidents)
-	$(GO) run ./cmd/tools/incidents -seeds $(or $(SEEDS),$(if $(ALL),10$(comma)4101$(comma))1021)
+	$(GO) run ./cmd/tools/incidents -seeds $(or $(SEEDS),$(if $(ALL),10$(comma)4101$(comma))130)
 
 # In the two seeds of CI no member is in a crash loop, whose course depends on the speed of the machine.
 CONTAINED = $(GO) run ./cmd/tools/incidents -parallel 1

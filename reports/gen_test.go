@@ -22,6 +22,8 @@ import (
 
 var began = time.Date(2026, 11, 12, 14, 3, 7, 0, time.UTC)
 
+func ptr[T any](v T) *T { return &v }
+
 // sample is a run directory in the making.
 type sample struct {
 	events []lab.Event

@@ -377,7 +377,7 @@ func describeLeaders(s *saved) string {
 // A deposed leader that does not know it yet does not reign again, and a
 // member that nobody touched is only silent.
 func TestReigns(t *testing.T) {
-	s := &saved{Report: cleanReport(&lab.Report{Faults: []lab.FaultReport{{Kind: "pause", Targets: []string{"m1"}, Start: 2, Healed: new(5.)}}}), End: 10}
+	s := &saved{Report: cleanReport(&lab.Report{Faults: []lab.FaultReport{{Kind: "pause", Targets: []string{"m1"}, Start: 2, Healed: ptr(5.)}}}), End: 10}
 	status := func(at float64, st lab.Status) {
 		s.Events = append(s.Events, lab.Event{T: at, Kind: lab.EventStatus, Status: &st})
 	}

@@ -31,9 +31,9 @@ func passing() *sample {
 		text     string
 	}{
 		{3.2, .031, nil, ""},
-		{4.1, .062, new(role("leader")), d.Steps[1].Why},
+		{4.1, .062, ptr(role("leader")), d.Steps[1].Why},
 		{4.17, 1.243, nil, ""},
-		{7.0, .071, new(role("leader")), ""},
+		{7.0, .071, ptr(role("leader")), ""},
 		{7.08, 3.0, nil, ""},
 		{10.09, .412, nil, ""},
 		{10.51, .824, nil, ""},
@@ -52,26 +52,26 @@ func passing() *sample {
 	s.add(4.102, lab.Event{Kind: lab.EventResolved, Step: "2", Selector: &lab.Selector{Text: "leader", Names: []string{"m1"}}})
 	s.add(4.11, lab.Event{Kind: lab.EventFault, Step: "2", Fault: "first", Name: "crash", Selector: &lab.Selector{Text: "leader", Names: []string{"m1"}}})
 	s.add(4.16, lab.Event{Kind: lab.EventActive, Step: "2", Fault: "first", Text: "process 4711 of m1 is gone, its client port refuses", Seconds: .05})
-	s.add(4.2, lab.Event{Kind: lab.EventStatus, Host: "m1", Status: new(member("m1", "", 0))})
-	s.add(5.1, lab.Event{Kind: lab.EventStatus, Host: "m2", Status: new(member("m2", "none", 2))})
-	s.add(5.11, lab.Event{Kind: lab.EventStatus, Host: "m3", Status: new(member("m3", "none", 2))})
-	s.add(5.38, lab.Event{Kind: lab.EventStatus, Host: "m3", Status: new(member("m3", "leader", 3))})
-	s.add(5.4, lab.Event{Kind: lab.EventStatus, Host: "m2", Status: new(member("m2", "follower", 3))})
+	s.add(4.2, lab.Event{Kind: lab.EventStatus, Host: "m1", Status: ptr(member("m1", "", 0))})
+	s.add(5.1, lab.Event{Kind: lab.EventStatus, Host: "m2", Status: ptr(member("m2", "none", 2))})
+	s.add(5.11, lab.Event{Kind: lab.EventStatus, Host: "m3", Status: ptr(member("m3", "none", 2))})
+	s.add(5.38, lab.Event{Kind: lab.EventStatus, Host: "m3", Status: ptr(member("m3", "leader", 3))})
+	s.add(5.4, lab.Event{Kind: lab.EventStatus, Host: "m2", Status: ptr(member("m2", "follower", 3))})
 	s.add(7.002, lab.Event{Kind: lab.EventResolved, Step: "4", Selector: &lab.Selector{Text: "leader", Names: []string{"m3"}}})
 	s.add(7.01, lab.Event{Kind: lab.EventFault, Step: "4", Fault: "second", Name: "crash", Selector: &lab.Selector{Text: "leader", Names: []string{"m3"}}})
 	s.add(7.06, lab.Event{Kind: lab.EventActive, Step: "4", Fault: "second", Text: "process 4733 of m3 is gone, its client port refuses", Seconds: .05})
-	s.add(7.1, lab.Event{Kind: lab.EventStatus, Host: "m3", Status: new(member("m3", "", 0))})
-	s.add(8.1, lab.Event{Kind: lab.EventStatus, Host: "m2", Status: new(member("m2", "none", 3))})
+	s.add(7.1, lab.Event{Kind: lab.EventStatus, Host: "m3", Status: ptr(member("m3", "", 0))})
+	s.add(8.1, lab.Event{Kind: lab.EventStatus, Host: "m2", Status: ptr(member("m2", "none", 3))})
 	cmd(9.0, "5", "m2", 1.0, 1, "{\"level\":\"warn\",\"msg\":\"retrying of unary invoker failed\"}\nError: context deadline exceeded\n", "etcdctl", "--command-timeout", "1s", "put", "probe", "1")
 	s.add(10.1, lab.Event{Kind: lab.EventHeal, Step: "6", Fault: "first"})
 	cmd(10.14, "6", "m1", .03, 0, "", "etcd", "--config-file", "/lab/m1/etcd.yaml")
 	s.add(10.48, lab.Event{Kind: lab.EventHealed, Step: "6", Fault: "first", Text: "process 4790 of m1 listens", Seconds: .38})
-	s.add(10.5, lab.Event{Kind: lab.EventStatus, Host: "m1", Status: new(member("m1", "none", 3))})
-	s.add(11.2, lab.Event{Kind: lab.EventStatus, Host: "m2", Status: new(member("m2", "leader", 5))})
-	s.add(11.22, lab.Event{Kind: lab.EventStatus, Host: "m1", Status: new(member("m1", "follower", 5))})
+	s.add(10.5, lab.Event{Kind: lab.EventStatus, Host: "m1", Status: ptr(member("m1", "none", 3))})
+	s.add(11.2, lab.Event{Kind: lab.EventStatus, Host: "m2", Status: ptr(member("m2", "leader", 5))})
+	s.add(11.22, lab.Event{Kind: lab.EventStatus, Host: "m1", Status: ptr(member("m1", "follower", 5))})
 	s.add(12.21, lab.Event{Kind: lab.EventHeal, Step: "8", Fault: "second"})
 	s.add(12.56, lab.Event{Kind: lab.EventHealed, Step: "8", Fault: "second", Text: "process 4801 of m3 listens", Seconds: .35})
-	s.add(12.6, lab.Event{Kind: lab.EventStatus, Host: "m3", Status: new(member("m3", "follower", 5))})
+	s.add(12.6, lab.Event{Kind: lab.EventStatus, Host: "m3", Status: ptr(member("m3", "follower", 5))})
 	s.add(13.95, lab.Event{Kind: lab.EventPhase, Text: "heal"})
 	s.add(13.96, lab.Event{Kind: lab.EventPhase, Text: "end"})
 	s.add(14.4, lab.Event{Kind: lab.EventPhase, Text: "down"})
@@ -80,7 +80,7 @@ func passing() *sample {
 
 	r := &lab.Report{SchemaVersion: 1, ID: "leader-kill-20261112-140307-7f3a", Drill: d.Name, Title: d.Title, Why: d.Why, Tags: d.Tags, Driver: "local",
 		Verdict: lab.Pass, Reason: "9 steps and 6 expectations passed", Seed: 42, Started: began, Duration: 14.7,
-		Resolution: .022, Repeat: []string{"etcdrill", "run", "leader-kill", "--seed", "42"}, LostWrites: new(0), Linearizable: "yes", WriteOutage: new(4.283),
+		Resolution: .022, Repeat: []string{"etcdrill", "run", "leader-kill", "--seed", "42"}, LostWrites: ptr(0), Linearizable: "yes", WriteOutage: ptr(4.283),
 		Outages: []lab.Outage{
 			{Kind: "write", Start: 4.112, End: 5.428, Duration: 1.316, During: "first"},
 			{Kind: "read", Start: 4.112, End: 5.411, Duration: 1.299, During: "first"},
@@ -88,8 +88,8 @@ func passing() *sample {
 			{Kind: "read", Start: 7.012, End: 11.281, Duration: 4.269, During: "second"},
 		},
 		Faults: []lab.FaultReport{
-			{Name: "first", Kind: "crash", Targets: []string{"m1"}, Start: 4.11, Active: new(4.16), Heal: new(10.1), Healed: new(10.48), ActiveEvidence: "process 4711 of m1 is gone, its client port refuses", HealedEvidence: "process 4790 of m1 listens"},
-			{Name: "second", Kind: "crash", Targets: []string{"m3"}, Start: 7.01, Active: new(7.06), Heal: new(12.21), Healed: new(12.56), ActiveEvidence: "process 4733 of m3 is gone, its client port refuses", HealedEvidence: "process 4801 of m3 listens"},
+			{Name: "first", Kind: "crash", Targets: []string{"m1"}, Start: 4.11, Active: ptr(4.16), Heal: ptr(10.1), Healed: ptr(10.48), ActiveEvidence: "process 4711 of m1 is gone, its client port refuses", HealedEvidence: "process 4790 of m1 listens"},
+			{Name: "second", Kind: "crash", Targets: []string{"m3"}, Start: 7.01, Active: ptr(7.06), Heal: ptr(12.21), Healed: ptr(12.56), ActiveEvidence: "process 4733 of m3 is gone, its client port refuses", HealedEvidence: "process 4801 of m3 listens"},
 		},
 		Expect: []lab.ExpectReport{
 			{Text: "outage.first < 5s", Measured: "1.316s ± 0.022s", Verdict: lab.Pass},
@@ -135,7 +135,7 @@ func measureOutages(r *lab.Report) {
 	for _, of := range ofs {
 		for _, kind := range []string{"write", "read"} {
 			longest := func(fault string) *lab.OutageLength {
-				l := &lab.OutageLength{AtMost: new(.021)}
+				l := &lab.OutageLength{AtMost: ptr(.021)}
 				for _, o := range r.Outages {
 					if o.Kind == kind && o.Of == of && (fault == "" || o.During == fault || o.After == fault) {
 						l.Add(lab.OutageLength{AtLeast: o.Duration, AtMost: &o.Duration})
@@ -177,8 +177,8 @@ func kubernetes() *sample {
 	lease(13, 0, "m2", lab.StateReady, "")
 
 	r.Faults[1].Kind, r.Faults[1].Process = "crash", lab.ProgramAPIServer
-	r.Faults[1].Targets, r.Faults[1].Start, r.Faults[1].Active, r.Faults[1].Heal, r.Faults[1].Healed = []string{"m1"}, 12.21, new(12.3), new(13.8), new(13.9)
-	r.WriteOutage, r.EtcdOutage = new(1.4), new(1.316)
+	r.Faults[1].Targets, r.Faults[1].Start, r.Faults[1].Active, r.Faults[1].Heal, r.Faults[1].Healed = []string{"m1"}, 12.21, ptr(12.3), ptr(13.8), ptr(13.9)
+	r.WriteOutage, r.EtcdOutage = ptr(1.4), ptr(1.316)
 	for i, of := range []string{lab.OfEtcd, lab.OfEtcd, lab.OfKubernetes, lab.OfKubernetes} {
 		r.Outages[i].Of = of
 	}
@@ -198,7 +198,7 @@ func failing() *sample {
 	s := passing()
 	r := s.report
 	r.Verdict, r.Reason = lab.Fail, "3 acknowledged writes are gone after step 8, and what clients saw is not linearizable"
-	r.LostWrites, r.Linearizable = new(3), "no"
+	r.LostWrites, r.Linearizable = ptr(3), "no"
 	r.Lost = []lab.Finding{
 		{Judge: "lost", Key: "k17", What: "value 2-001893 was acknowledged at revision 1903 and is not there in the end", At: 9.96, Client: 2},
 		{Judge: "lost", Key: "k09", What: "value 1-001894 was acknowledged at revision 1904 and is not there in the end", At: 9.97, Client: 1},
@@ -288,18 +288,18 @@ func long() *sample {
 				s.add(at+.2, lab.Event{Kind: lab.EventCommand, Step: fmt.Sprintf("1.%d", n+k), Host: lead, Argv: []string{"etcdctl", "endpoint", "status", "--cluster", "-w", "table"}, Output: string(make([]byte, 0)) + fmt.Sprintf("%04000d\n", i), Seconds: .03})
 			}
 		}
-		r.Faults = append(r.Faults, lab.FaultReport{Name: fmt.Sprintf("pause-%d", i+1), Kind: "pause", Targets: []string{lead}, Start: t, Active: new(t + 1), Heal: new(t + 8), Healed: new(t + 8.2), ActiveEvidence: "m1 does not answer", HealedEvidence: "m1 answers"})
+		r.Faults = append(r.Faults, lab.FaultReport{Name: fmt.Sprintf("pause-%d", i+1), Kind: "pause", Targets: []string{lead}, Start: t, Active: ptr(t + 1), Heal: ptr(t + 8), Healed: ptr(t + 8.2), ActiveEvidence: "m1 does not answer", HealedEvidence: "m1 answers"})
 		r.Outages = append(r.Outages, lab.Outage{Kind: "write", Start: t, End: end, Duration: end - t, During: fmt.Sprintf("pause-%d", i+1)})
-		s.add(t+.1, lab.Event{Kind: lab.EventStatus, Host: lead, Status: new(member(lead, "", 0))})
-		s.add(end, lab.Event{Kind: lab.EventStatus, Host: second, Status: new(member(second, "leader", term))})
-		s.add(end+.01, lab.Event{Kind: lab.EventStatus, Host: third, Status: new(member(third, "follower", term))})
-		s.add(t+8.1, lab.Event{Kind: lab.EventStatus, Host: lead, Status: new(member(lead, "follower", term))})
+		s.add(t+.1, lab.Event{Kind: lab.EventStatus, Host: lead, Status: ptr(member(lead, "", 0))})
+		s.add(end, lab.Event{Kind: lab.EventStatus, Host: second, Status: ptr(member(second, "leader", term))})
+		s.add(end+.01, lab.Event{Kind: lab.EventStatus, Host: third, Status: ptr(member(third, "follower", term))})
+		s.add(t+8.1, lab.Event{Kind: lab.EventStatus, Host: lead, Status: ptr(member(lead, "follower", term))})
 		lead, second, third = second, third, lead
 	}
 	s.add(618, lab.Event{Kind: lab.EventPhase, Text: "down"})
 	s.traffic(3, 617, 500, 8, 3, gaps...)
 	s.count(r)
-	r.WriteOutage = new(3.0)
+	r.WriteOutage = ptr(3.0)
 	measureOutages(r)
 	return s
 }

@@ -40,6 +40,7 @@ func TestCheck(t *testing.T) {
 	slow := func(r *lab.Report) { r.TooSlow, r.Verdict = "9 operations per second", lab.Error }
 	left := func(r *lab.Report) { r.Left = []string{"process 7"} }
 	timeout := step("2", "writes", lab.Fail, "within 10s: write: want accepted, got m1: no route")
+	loss := expect("lost == 0", lab.Fail)
 	rot := step("9", "value", lab.Fail, `color through m3: want "blue", got "blud"`)
 	for name, c := range map[string]struct {
 		drill   string
@@ -50,23 +51,23 @@ func TestCheck(t *testing.T) {
 		"skipped":                 {"good", []change{ends(lab.Skipped, "not possible here")}, wrong},
 		"left behind":             {"good", []change{left}, wrong},
 		"within":                  {"good", []change{timeout, expect("lost == 0", lab.Error)}, wrong},
-		"within, in a repeat":     {"good", []change{step("1", "", lab.Fail, "round 1"), step("1.1.1", "term", lab.Fail, "term: want 2, got 3")}, wrong},
+		"within, in a repeat":     {"good", []change{step("1", "", lab.Fail, "round 1"), step("1.1.1", "term", lab.Fail, "")}, wrong},
 		"outage":                  {"good", []change{expect("outage.crash < 3s", lab.Fail)}, wrong},
 		"slow machine":            {"good", []change{slow}, wrong},
 		"lab not up":              {"good", []change{ends(lab.Error, "could not bring the lab up: no such file")}, wrong},
 		"value not read in time":  {"good", []change{step("2", "value", lab.Error, "m1 gave no answer within the deadline")}, wrong},
 		"its damage":              {"bit-rot-follower-bad", []change{rot}, good},
-		"its damage, and more":    {"bit-rot-follower-bad", []change{rot, expect("lost == 0", lab.Fail)}, wrong},
+		"its damage, and more":    {"bit-rot-follower-bad", []change{rot, loss}, wrong},
 		"its damage, left behind": {"bit-rot-follower-bad", []change{rot, left}, wrong},
 		"its damage, but slow":    {"bit-rot-follower-bad", []change{rot, slow}, wrong},
 		"no damage":               {"bit-rot-follower-bad", nil, wrong},
 		"late before the damage":  {"bit-rot-follower-bad", []change{timeout}, wrong},
 		"damage at another step":  {"bit-rot-follower-bad", []change{step("8", "value", lab.Fail, `got "blud"`)}, wrong},
 		"other damage at it":      {"bit-rot-follower-bad", []change{step("9", "value", lab.Fail, "got nothing")}, wrong},
-		"its loss":                {"live-snapshot-switch-bad", []change{expect("lost == 0", lab.Fail), expect("revisions", lab.Fail)}, good},
+		"its loss":                {"live-snapshot-switch-bad", []change{loss, expect("revisions", lab.Fail)}, good},
 		"only its consequence":    {"live-snapshot-switch-bad", []change{expect("revisions", lab.Fail)}, wrong},
 		"race not hit":            {"leader-of-two-removed-bad", nil, missed},
-		"race, but a loss":        {"leader-of-two-removed-bad", []change{expect("linearizable", lab.Fail), expect("lost == 0", lab.Fail)}, wrong},
+		"race, but a loss":        {"leader-of-two-removed-bad", []change{expect("linearizable", lab.Fail), loss}, wrong},
 		"race not set up":         {"wan-bad", []change{step("4", "writes", lab.Fail, "write: want refused by all, got m2 answered")}, missed},
 		"race, but late":          {"wan-bad", []change{timeout}, wrong},
 		"not on record":           {"new-bad", []change{rot}, wrong},
@@ -98,12 +99,13 @@ func TestEveryDamageHasItsReason(t *testing.T) {
 		}
 		want, ok := unused[d.Name]
 		delete(unused, d.Name)
+		isOnRecord := func(e lab.Expect) bool { return slices.Contains(want.terms, e.Term) }
 		switch {
 		case !ok:
 			t.Errorf("%s: add to damage.go why it must fail", d.Name)
 		case want.step != "" && !hasStep(d.Steps, "", want):
 			t.Errorf("%s: damage.go says that step %s is %s, but it isn't", d.Name, want.step, want.name)
-		case want.step == "" && !slices.ContainsFunc(drill.ListExpectations(d), func(e lab.Expect) bool { return slices.Contains(want.terms, e.Term) }):
+		case want.step == "" && !slices.ContainsFunc(drill.ListExpectations(d), isOnRecord):
 			t.Errorf("%s expects none of %q", d.Name, want.terms)
 		}
 	}

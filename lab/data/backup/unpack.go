@@ -142,7 +142,7 @@ func FindSpareRoom(dir string) (int64, error) {
 	if err := syscall.Statfs(dir, &disk); err != nil {
 		return 0, &fs.PathError{Op: "statfs", Path: dir, Err: err}
 	}
-	free := int64(disk.Bavail) * int64(disk.Bsize)
+	free := int64(disk.Bavail * uint64(disk.Bsize))
 	return free - free/10, nil
 }
 

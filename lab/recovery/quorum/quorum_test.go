@@ -30,11 +30,13 @@ func (awayHost) State(context.Context) (lab.ServiceState, error) { return lab.Se
 // If no host can be reached, it is unknown whether the data is gone. So no restore is advised.
 func TestSurvivorUnknown(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		m := &lab.Node{Name: "m1", Host: awayHost{}, Etcd: lab.Etcd{Service: awayHost{}, ClientURL: "http://127.0.0.1:1", LocalURL: "http://127.0.0.1:1"}}
+		const url = "http://127.0.0.1:1"
+		m := &lab.Node{Name: "m1", Host: awayHost{}, Etcd: lab.Etcd{Service: awayHost{}, ClientURL: url, LocalURL: url}}
 		silence := func(context.Context, *lab.Cluster) []lab.Status { return []lab.Status{{Name: "m1"}} }
 		e := &lab.Env{Cluster: &lab.Cluster{Nodes: []*lab.Node{m}}, Observe: silence}
 		err := (&RecoverQuorum{}).Decide(t.Context(), e, survey.New(e))
-		if err == nil || lab.VerdictOf(err) == lab.Fail || !strings.Contains(err.Error(), "m1 can't be reached") || strings.Contains(err.Error(), "restore") {
+		if err == nil || lab.VerdictOf(err) == lab.Fail || !strings.Contains(err.Error(), "m1 can't be reached") ||
+			strings.Contains(err.Error(), "restore") {
 			t.Errorf("got %v", err)
 		}
 	})

@@ -2,7 +2,6 @@ package diagnosis
 
 import (
 	"fmt"
-	"maps"
 	"slices"
 	"strings"
 	"testing"
@@ -111,7 +110,7 @@ func TestHealthy(t *testing.T) {
 		},
 		"an old unit that is disabled": func(hs []found.Host) []found.Host {
 			hs[0].Servers = append(hs[0].Servers, &found.Server{Manager: supervisors.FindManager(found.Unit), Unit: "etcd.service", DataDir: "/old",
-				Data: survey.Present})
+				Record: survey.Record{Data: survey.Present}})
 			return hs
 		},
 	} {
@@ -299,7 +298,9 @@ func TestLater(t *testing.T) {
 // kubeadm writes the manifest again. What it doesn't know is gone then.
 func TestSettingsOfTheManifestAlone(t *testing.T) {
 	hs := newHosts()
-	maps.Copy(hs[0].Servers[0].Settings.All, map[string]string{"quota-backend-bytes": "8589934592", "snapshot-count": "10000", "auto-compaction-retention": "8", "max-txn-ops": "256", "initial-cluster-token": "new"})
+	for key, value := range map[string]string{"quota-backend-bytes": "8589934592", "snapshot-count": "10000", "auto-compaction-retention": "8", "max-txn-ops": "256", "initial-cluster-token": "new"} {
+		hs[0].Servers[0].Settings.All[key] = value
+	}
 	got := explain(hs, []Upgrade{{Host: "m1", Args: map[string]string{"auto-compaction-retention": "8", "ETCD_MAX_TXN_OPS": "256"}},
 		{Host: "m2"}}, today)
 	if len(got) != 1 || got[0].Urgency != Soon || !strings.HasSuffix(got[0].What,

@@ -80,10 +80,11 @@ func TestUpgrades(t *testing.T) {
 func TestCompare(t *testing.T) {
 	for way, want := range map[[2]string]string{
 		{"3.5.12", "3.5.37"}: "etcd 3.5.37 fixes 22 known bugs of 3.5.12",
-		{"3.5.37", "3.6.18"}: "etcd 3.6.18 has a known bug that 3.5.37 doesn't have, leader-of-two-removed: The first linearizable reads can return stale data after the leader of two members was removed",
-		{"3.5.37", "3.6.8"}:  "etcd 3.6.8 has 19 known bugs that can harm data or members. Upgrade to 3.6.18, which fixes 10 of them",
-		{"3.7.4", "3.7.99"}:  "etcdrill has no bug data for etcd 3.7.99",
-		{"3.7.5", "3.7.5"}:   "",
+		{"3.5.37", "3.6.18"}: "etcd 3.6.18 has a known bug that 3.5.37 doesn't have, leader-of-two-removed: " +
+			"The first linearizable reads can return stale data after the leader of two members was removed",
+		{"3.5.37", "3.6.8"}: "etcd 3.6.8 has 19 known bugs that can harm data or members. Upgrade to 3.6.18, which fixes 10 of them",
+		{"3.7.4", "3.7.99"}: "etcdrill has no bug data for etcd 3.7.99",
+		{"3.7.5", "3.7.5"}:  "",
 	} {
 		if got := strings.Join(Compare(way[0], way[1]), "\n"); !strings.Contains(got, want) || want == "" && got != "" {
 			t.Errorf("%s: %q, want %q", way, got, want)
