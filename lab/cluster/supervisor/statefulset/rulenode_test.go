@@ -54,6 +54,8 @@ func runPodRules(t *testing.T, test func(rules *ruletest.Book, newNode func() *r
 	defer func() { utilruntime.ErrorHandlers = handlers }()
 
 	synctest.Test(t, func(t *testing.T) {
+		// If client-go closes a command's connection first, its heartbeat ends only at the next ping. The clock stops with the test.
+		t.Cleanup(func() { synctest.Sleep(time.Minute) })
 		rules := ruletest.Open(t)
 		rules.Mask(` --kubeconfig .*? --context c| Manager:\{.*?Adopt:all\}`, "")
 		test(rules, func() *ruleNode {
