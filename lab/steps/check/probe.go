@@ -167,11 +167,18 @@ func askUntilDeadline(ctx context.Context, e *lab.Env, to way, m *lab.Node, do s
 	reportResponses(e, m, cli)
 	p.err = do(ctx, cli)
 	p.answer, p.ended = classify(ctx, p.err), time.Now()
-	if p.answer == silent && cli.ActiveConnection().GetState() != connectivity.Ready {
+	if p.answer == silent && hadNoConnection(cli, p.err) {
 		p.answer = unreachable
 		p.err = cmp.Or(findRejection(ctx, cli), p.err)
 	}
 	return p
+}
+
+// hadNoConnection tells whether a request has failed for lack of a connection. An error of etcd proves that there was one,
+// whatever the state of the connection says: that may lag behind an answer.
+func hadNoConnection(cli *clientv3.Client, err error) bool {
+	_, isAnswer := errors.AsType[rpctypes.EtcdError](err)
+	return err != nil && !isAnswer && cli.ActiveConnection().GetState() != connectivity.Ready
 }
 
 // askAll sends a request to several members at once.

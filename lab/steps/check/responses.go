@@ -5,9 +5,7 @@ import (
 	"errors"
 	"fmt"
 
-	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
 	clientv3 "go.etcd.io/etcd/client/v3"
-	"google.golang.org/grpc/connectivity"
 
 	"github.com/etcdrill/etcdrill/lab"
 )
@@ -53,10 +51,8 @@ func describeOp(op clientv3.Op) string {
 }
 
 func (kv reportingKV) describeResponse(op clientv3.Op, response clientv3.OpResponse, err error) string {
-	// The state of a connection may lag behind an answer.
-	_, isAnswer := errors.AsType[rpctypes.EtcdError](err)
 	switch {
-	case err != nil && !isAnswer && kv.client.ActiveConnection().GetState() != connectivity.Ready:
+	case hadNoConnection(kv.client, err):
 		return "no connection"
 	case err != nil:
 		return "Error: " + lab.StripInternals(err.Error())
