@@ -6,6 +6,7 @@ import (
 	"runtime"
 	"testing"
 
+	"github.com/etcdrill/etcdrill/fixtures/testenv"
 	"github.com/etcdrill/etcdrill/lab"
 )
 
@@ -27,7 +28,7 @@ func TestPlatform(t *testing.T) {
 		t.Errorf("this test is for %s, %v; want %s", got, err, want)
 	}
 	script := filepath.Join(t.TempDir(), "script")
-	if err := os.WriteFile(script, []byte("#!/bin/sh\n"), 0o700); err != nil {
+	if err := testenv.WriteProgram(script, []byte("#!/bin/sh\n"), 0o700); err != nil {
 		t.Fatal(err)
 	}
 	if got, err := lab.PlatformOf(script); err != nil || got != (lab.Platform{}) {

@@ -1,12 +1,15 @@
 package lab_test
 
 import (
+	"io/fs"
 	"os/exec"
 	"path/filepath"
+	"regexp"
 	"strings"
 	"sync"
 	"testing"
 
+	"github.com/etcdrill/etcdrill/fixtures/testenv"
 	"github.com/etcdrill/etcdrill/lab"
 )
 
@@ -29,4 +32,20 @@ func TestProgramRunsAsSoonAsItIsWritten(t *testing.T) {
 		})
 	}
 	writers.Wait()
+}
+
+func TestNoCodeWritesAProgramThatMayBeBusy(t *testing.T) {
+	plainWrite := regexp.MustCompile(`os\.WriteFile\(.*, 0o7\d\d\)`)
+	testenv.Must(t, filepath.WalkDir("..", func(file string, entry fs.DirEntry, err error) error {
+		if err != nil || entry.Name() == ".git" || entry.Name() == "bin" && entry.IsDir() {
+			return filepath.SkipDir
+		}
+		if !strings.HasSuffix(file, ".go") {
+			return nil
+		}
+		for _, call := range plainWrite.FindAll(testenv.ReadFile(t, file), -1) {
+			t.Errorf("%s: use testenv.WriteProgram or lab.ReplaceFile instead of %s", file, call)
+		}
+		return nil
+	}))
 }

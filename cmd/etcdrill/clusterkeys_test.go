@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/etcdrill/etcdrill/drivers/local/labtest"
+	"github.com/etcdrill/etcdrill/fixtures/testenv"
 	"github.com/etcdrill/etcdrill/lab"
 	"github.com/etcdrill/etcdrill/lab/drill"
 	"github.com/etcdrill/etcdrill/lab/engine"
@@ -200,7 +201,7 @@ func makeFork(t *testing.T) string {
 echo this is a fork >&2
 case $2 in --vendor-cache) set -- --version ;; --max-wals) set -- --undefined ;; esac
 exec ` + lab.Quote([]string{upstream}) + ` "$@"` + "\n"
-	if err := os.WriteFile(filepath.Join(fork, "etcd"), []byte(script), 0o755); err != nil {
+	if err := testenv.WriteProgram(filepath.Join(fork, "etcd"), []byte(script), 0o755); err != nil {
 		t.Fatal(err)
 	}
 	return fork

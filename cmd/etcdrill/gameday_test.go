@@ -43,7 +43,7 @@ func TestGameDayJudgesRepairs(t *testing.T) {
 
 func TestGameDayRefusesBeforeItBreaks(t *testing.T) {
 	b := here(t)
-	if err := os.WriteFile(filepath.Join(b.dir, "windows.sh"), []byte("#!/bin/sh\r\ntrue\r\n"), 0o700); err != nil {
+	if err := testenv.WriteProgram(filepath.Join(b.dir, "windows.sh"), []byte("#!/bin/sh\r\ntrue\r\n"), 0o700); err != nil {
 		t.Fatal(err)
 	}
 	for args, says := range map[string]string{

@@ -381,7 +381,8 @@ func twoBuilds(b *raised) {
 	for i, build := range [][]byte{data, append(slices.Clone(data), "another build"...)} {
 		b.builds[i] = filepath.Join(b.dir, fmt.Sprint("build-", i))
 		for _, tool := range []string{"etcd", "etcdctl", "etcdutl"} {
-			if err := errors.Join(os.MkdirAll(b.builds[i], 0o700), os.WriteFile(filepath.Join(b.builds[i], tool), build, 0o700)); err != nil {
+			file := filepath.Join(b.builds[i], tool)
+			if err := errors.Join(os.MkdirAll(b.builds[i], 0o700), testenv.WriteProgram(file, build, 0o700)); err != nil {
 				b.t.Fatal(err)
 			}
 		}

@@ -34,7 +34,7 @@ func TestOperationsNeedOnlyTheCommandsOfMacOS(t *testing.T) {
 	bin := t.TempDir()
 	for name := range strings.FieldsSeq(macCommands) {
 		if file, err := exec.LookPath(name); err == nil {
-			failOn(t, os.WriteFile(filepath.Join(bin, name), []byte(refuseGNU+"exec "+file+` "$@"`), 0o700))
+			failOn(t, testenv.WriteProgram(filepath.Join(bin, name), []byte(refuseGNU+"exec "+file+` "$@"`), 0o700))
 		}
 	}
 	for _, name := range []string{"sh", "etcdrill"} {

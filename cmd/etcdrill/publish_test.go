@@ -10,12 +10,14 @@ import (
 	"regexp"
 	"slices"
 	"testing"
+
+	"github.com/etcdrill/etcdrill/fixtures/testenv"
 )
 
 // The README names the image without a tag, so a release must become `latest`. A release candidate must not.
 func TestPublishedTags(t *testing.T) {
 	bin := t.TempDir()
-	if err := os.WriteFile(filepath.Join(bin, "docker"), []byte("#!/bin/sh\necho \"$*\"\n"), 0o700); err != nil {
+	if err := testenv.WriteProgram(filepath.Join(bin, "docker"), []byte("#!/bin/sh\necho \"$*\"\n"), 0o700); err != nil {
 		t.Fatal(err)
 	}
 	for tag, want := range map[string][]string{"v1.2.3": {"v1.2.3", "latest"}, "v1.3.0-rc.1": {"v1.3.0-rc.1"}} {

@@ -102,7 +102,7 @@ func (p *rulePlatform) reopen(access lab.Adopt) *Site {
 func (p *rulePlatform) write(file, text string) {
 	file = filepath.Join(p.dir, file)
 	must(p.t, os.MkdirAll(filepath.Dir(file), 0o700))
-	must(p.t, os.WriteFile(file, []byte(text), 0o700))
+	must(p.t, testenv.WriteProgram(file, []byte(text), 0o700))
 }
 
 func (p *rulePlatform) read(file string) string {

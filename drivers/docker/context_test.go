@@ -44,7 +44,7 @@ func TestEngineIsReachedOverSSH(t *testing.T) {
 [ "$*" = "-T -- ssh://me@127.0.0.1:1 docker system dial-stdio" ] || { echo "refused $3" >&2; exit 255; }
 read -r _
 printf 'HTTP/1.1 200 OK\r\nOstype: linux\r\nApi-Version: 1.44\r\nConnection: close\r\n\r\n'`
-	if err := os.WriteFile(filepath.Join(dir, "ssh"), []byte(ssh), 0o700); err != nil {
+	if err := testenv.WriteProgram(filepath.Join(dir, "ssh"), []byte(ssh), 0o700); err != nil {
 		t.Fatal(err)
 	}
 	t.Setenv("PATH", dir)

@@ -7,6 +7,7 @@ import (
 	"path/filepath"
 	"testing"
 
+	"github.com/etcdrill/etcdrill/fixtures/testenv"
 	"github.com/etcdrill/etcdrill/lab"
 )
 
@@ -14,7 +15,7 @@ func writeProgram(t *testing.T, file string, machine elf.Machine) {
 	t.Helper()
 	header := elf.Header64{Ident: [16]byte{0x7f, 'E', 'L', 'F', 2, 1, 1}, Type: uint16(elf.ET_EXEC), Machine: uint16(machine), Version: 1}
 	data, _ := binary.Append(nil, binary.LittleEndian, header) // It has a fixed size.
-	if err := os.WriteFile(file, data, 0o700); err != nil {
+	if err := testenv.WriteProgram(file, data, 0o700); err != nil {
 		t.Fatal(err)
 	}
 }

@@ -38,7 +38,7 @@ func (h standIn) Run(ctx context.Context, c lab.Cmd) (lab.Output, error) {
 func TestPrepareUnits(t *testing.T) {
 	dir := t.TempDir()
 	for version, says := range map[string]string{"systemd 219\n+PAM": "systemd 219: expected 239 or newer", "systemd 239 (239-82.el8)\n+PAM": "", "systemd 252 (252.39-1~deb12u1)\n+PAM": "", "busy": "expected a version"} {
-		if err := os.WriteFile(filepath.Join(dir, "systemctl"), []byte("#!/bin/sh\ncat <<'E'\n"+version+"\nE\n"), 0o755); err != nil {
+		if err := testenv.WriteProgram(filepath.Join(dir, "systemctl"), []byte("#!/bin/sh\ncat <<'E'\n"+version+"\nE\n"), 0o755); err != nil {
 			t.Fatal(err)
 		}
 		err := (&Node{Dir: dir}).prepareUnits(t.Context(), standIn{dir: dir})
@@ -60,7 +60,7 @@ func TestUnitsWithSELinux(t *testing.T) {
 		if err := os.MkdirAll(filepath.Dir(filepath.Join(dir, name)), 0o755); err != nil {
 			t.Fatal(err)
 		}
-		if err := os.WriteFile(filepath.Join(dir, name), []byte(text), 0o755); err != nil {
+		if err := testenv.WriteProgram(filepath.Join(dir, name), []byte(text), 0o755); err != nil {
 			t.Fatal(err)
 		}
 	}
@@ -288,7 +288,8 @@ func TestDeadMansSwitch(t *testing.T) {
 	}
 	// A systemd on which the member does not run.
 	bin := t.TempDir()
-	if err := os.WriteFile(filepath.Join(bin, "systemctl"), []byte("#!/bin/sh\necho MainPID=0; echo ExecMainStatus=0\n"), 0o755); err != nil {
+	const stopped = "#!/bin/sh\necho MainPID=0; echo ExecMainStatus=0\n"
+	if err := testenv.WriteProgram(filepath.Join(bin, "systemctl"), []byte(stopped), 0o755); err != nil {
 		t.Fatal(err)
 	}
 	t.Setenv("PATH", bin+":"+os.Getenv("PATH"))

@@ -206,7 +206,7 @@ func TestInstallTools(t *testing.T) {
 	if err := os.MkdirAll(filepath.Dir(d.binary()), 0o700); err != nil {
 		t.Fatal(err)
 	}
-	if err := os.WriteFile(d.binary(), []byte("ours"), 0o700); err != nil {
+	if err := testenv.WriteProgram(d.binary(), []byte("ours"), 0o700); err != nil {
 		t.Fatal(err)
 	}
 	if err := installTools(d, "m3", from); err != nil {

@@ -63,7 +63,7 @@ func TestExecutableGone(t *testing.T) {
 	}
 	binary := filepath.Join(t.TempDir(), "etcdrill")
 	if err := os.Link(self, binary); err != nil {
-		testenv.Must(t, os.WriteFile(binary, testenv.ReadFile(t, self), 0o700))
+		testenv.Must(t, testenv.WriteProgram(binary, testenv.ReadFile(t, self), 0o700))
 	}
 	root := filepath.Join(t.TempDir(), strings.Repeat("long", 25))
 	_, c := up(t, local.Options{Root: root, Binary: binary}, "gone", spec(1))

@@ -153,7 +153,7 @@ func TestUpRefusals(t *testing.T) {
 	dir := t.TempDir()
 	sleep, err := exec.LookPath("sleep")
 	must(t, err)
-	must(t, os.WriteFile(filepath.Join(dir, "etcd"), testenv.ReadFile(t, sleep), 0o755))
+	must(t, testenv.WriteProgram(filepath.Join(dir, "etcd"), testenv.ReadFile(t, sleep), 0o755))
 	cmd := exec.Command(filepath.Join(dir, "etcd"), "600")
 	must(t, cmd.Start())
 	refuse("it runs an etcd", d, "x", spec(1), "m1 (vm1): it runs an etcd", fmt.Sprint(cmd.Process.Pid), "stays away")

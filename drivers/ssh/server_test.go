@@ -64,7 +64,7 @@ func newKeyFile(t testing.TB, file, passphrase string) (ssh.Signer, ed25519.Priv
 // fake replaces a command of the server with a script.
 func (s *server) fake(name, script string) {
 	s.t.Helper()
-	must(s.t, os.WriteFile(filepath.Join(s.bin, name), []byte("#!/bin/sh\n"+script+"\n"), 0o755))
+	must(s.t, testenv.WriteProgram(filepath.Join(s.bin, name), []byte("#!/bin/sh\n"+script+"\n"), 0o755))
 }
 
 func faking(name, script string) func(*server) { return func(s *server) { s.fake(name, script) } }

@@ -19,7 +19,7 @@ import (
 func otherBuild(t *testing.T, m *lab.Node, dir string) {
 	t.Helper()
 	data := testenv.ReadFile(t, filepath.Join(m.Etcd.Bin, "etcd"))
-	if err := os.WriteFile(filepath.Join(dir, "etcd"), append(data, "another build"...), 0o755); err != nil {
+	if err := testenv.WriteProgram(filepath.Join(dir, "etcd"), append(data, "another build"...), 0o755); err != nil {
 		t.Fatal(err)
 	}
 	for _, name := range []string{"etcdctl", "etcdutl"} {

@@ -6,6 +6,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/etcdrill/etcdrill/fixtures/testenv"
 	"github.com/etcdrill/etcdrill/lab"
 )
 
@@ -46,7 +47,7 @@ func TestPass(t *testing.T) {
 		if err := os.MkdirAll(filepath.Dir(file), 0o755); err != nil {
 			t.Fatal(err)
 		}
-		if err := os.WriteFile(file, []byte(text), mode); err != nil {
+		if err := testenv.WriteProgram(file, []byte(text), mode); err != nil {
 			t.Fatal(err)
 		}
 	}

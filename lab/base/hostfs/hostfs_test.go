@@ -18,7 +18,7 @@ import (
 func run(t *testing.T, c lab.Cmd) (synced []string) {
 	t.Helper()
 	bin := t.TempDir()
-	testenv.Must(t, os.WriteFile(filepath.Join(bin, "sync"), []byte("#!/bin/sh\nprintf '%s\\n' \"$@\"\n"), 0o700))
+	testenv.Must(t, testenv.WriteProgram(filepath.Join(bin, "sync"), []byte("#!/bin/sh\nprintf '%s\\n' \"$@\"\n"), 0o700))
 	cmd := exec.Command(c.Argv[0], c.Argv[1:]...)
 	cmd.Env = []string{"PATH=" + bin + ":" + os.Getenv("PATH")}
 	out, err := cmd.CombinedOutput()

@@ -3,11 +3,11 @@ package isolated
 import (
 	"context"
 	"errors"
-	"os"
 	"path/filepath"
 	"strings"
 	"testing"
 
+	"github.com/etcdrill/etcdrill/fixtures/testenv"
 	"github.com/etcdrill/etcdrill/lab"
 )
 
@@ -16,7 +16,7 @@ func startScript(t *testing.T, script string) *Process {
 	t.Helper()
 	dir := t.TempDir()
 	binary := filepath.Join(dir, "an etcd=3")
-	if err := os.WriteFile(binary, []byte("#!/bin/sh\n"+script), 0o700); err != nil {
+	if err := testenv.WriteProgram(binary, []byte("#!/bin/sh\n"+script), 0o700); err != nil {
 		t.Fatal(err)
 	}
 	p := Server{Binary: binary, Name: "copy", Dir: dir}.Start(t.Context(), ThisMachine{})

@@ -8,7 +8,6 @@ import (
 	"context"
 	"crypto/sha256"
 	"encoding/hex"
-	"errors"
 	"fmt"
 	"io"
 	"net/http"
@@ -176,7 +175,7 @@ func TestAfterKill(t *testing.T) {
 	cache, err := os.UserCacheDir()
 	testenv.Must(t, err)
 	half, begun := filepath.Join(cache, "etcdrill-etcd", "v3.5.12"), filepath.Join(cache, "etcdrill-etcd", ".new", "source")
-	testenv.Must(t, errors.Join(os.MkdirAll(half, 0o755), os.MkdirAll(begun, 0o755), os.WriteFile(filepath.Join(half, "etcd"), nil, 0o755)))
+	testenv.Must(t, os.MkdirAll(half, 0o755), os.MkdirAll(begun, 0o755), testenv.WriteProgram(filepath.Join(half, "etcd"), nil, 0o755))
 	dir, err := Find(t.Context(), "3.5.12", Options{})
 	testenv.Must(t, err)
 	text, err := os.ReadFile(filepath.Join(dir, "etcd"))

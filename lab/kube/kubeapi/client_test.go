@@ -52,7 +52,7 @@ func TestContextSignsInAsKubectlDoes(t *testing.T) {
 	config := newContexts(t, s, users)
 	const plugin = `#!/bin/sh
 printf '{"apiVersion": "client.authentication.k8s.io/v1beta1", "kind": "ExecCredential", "status": {"token": "%s"}}' "$WHO"`
-	if err := os.WriteFile(filepath.Join(filepath.Dir(config), "login"), []byte(plugin), 0o700); err != nil {
+	if err := testenv.WriteProgram(filepath.Join(filepath.Dir(config), "login"), []byte(plugin), 0o700); err != nil {
 		t.Fatal(err)
 	}
 	for name, want := range map[string]string{"mine": "Bearer hush", "file": "Bearer from-file", "basic": "Basic YTpi", "command": "Bearer signed-in"} {

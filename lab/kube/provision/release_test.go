@@ -13,6 +13,8 @@ import (
 	"runtime"
 	"strings"
 	"testing"
+
+	"github.com/etcdrill/etcdrill/fixtures/testenv"
 )
 
 func TestFetchRelease(t *testing.T) {
@@ -83,7 +85,8 @@ func TestCommandsOfTwoSystems(t *testing.T) {
 	self, err := os.Executable()
 	mac, linux := filepath.Join(cache, "etcdrill-kube", "v1.37.0"), filepath.Join(cache, "etcdrill-kube", "v1.37.0-linux")
 	err = errors.Join(err, os.MkdirAll(mac, 0o700), os.MkdirAll(linux, 0o700),
-		os.WriteFile(filepath.Join(mac, "kubectl"), bytes.Repeat([]byte("\xcf\xfa\xed\xfe"), 100), 0o700), os.Symlink(self, filepath.Join(linux, "kubectl")))
+		testenv.WriteProgram(filepath.Join(mac, "kubectl"), bytes.Repeat([]byte("\xcf\xfa\xed\xfe"), 100), 0o700),
+		os.Symlink(self, filepath.Join(linux, "kubectl")))
 	if err != nil {
 		t.Fatal(err)
 	}

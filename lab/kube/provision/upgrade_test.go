@@ -4,11 +4,11 @@ import (
 	"fmt"
 	"net/http"
 	"net/http/httptest"
-	"os"
 	"path/filepath"
 	"strings"
 	"testing"
 
+	"github.com/etcdrill/etcdrill/fixtures/testenv"
 	"github.com/etcdrill/etcdrill/lab"
 )
 
@@ -37,7 +37,7 @@ func TestFindRelease(t *testing.T) {
 	refuse("kube-apiserver does not exist")
 	write := func(text string) {
 		for _, program := range PodCommands {
-			if err := os.WriteFile(filepath.Join(dir, program), []byte("#!/bin/sh\n"+text), 0o755); err != nil {
+			if err := testenv.WriteProgram(filepath.Join(dir, program), []byte("#!/bin/sh\n"+text), 0o755); err != nil {
 				t.Fatal(err)
 			}
 		}

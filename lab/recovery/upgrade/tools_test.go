@@ -26,7 +26,7 @@ func TestAnUpgradeKeepsItsVersionAfterEtcdrillIsReplaced(t *testing.T) {
 	testenv.Must(t, err, os.MkdirAll(cached, 0o755))
 	var embedded, given []Binary
 	for _, name := range []string{"etcd", "etcdctl", "etcdutl"} {
-		testenv.Must(t, os.WriteFile(filepath.Join(cached, name), []byte("#!/bin/sh\n"), 0o755))
+		testenv.Must(t, testenv.WriteProgram(filepath.Join(cached, name), []byte("#!/bin/sh\n"), 0o755))
 		embedded = append(embedded, Binary{Name: name, File: etcdrill, SHA256: "of the earlier release"})
 		given = append(given, Binary{Name: name, File: "/opt/" + name, SHA256: "as planned"})
 	}

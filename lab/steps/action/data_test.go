@@ -2,7 +2,6 @@ package action_test
 
 import (
 	"fmt"
-	"os"
 	"path/filepath"
 	"strings"
 	"testing"
@@ -199,7 +198,7 @@ func believe(t *testing.T, b *bench) {
 	bin := t.TempDir()
 	rev := b.read(t, "x").Header.Revision
 	script := fmt.Sprintf("#!/bin/sh\necho '{\"header\":{\"revision\":%d},\"succeeded\":true,\"ID\":77}'\n", rev)
-	if err := os.WriteFile(filepath.Join(bin, "etcdctl"), []byte(script), 0o700); err != nil {
+	if err := testenv.WriteProgram(filepath.Join(bin, "etcdctl"), []byte(script), 0o700); err != nil {
 		t.Fatal(err)
 	}
 	liar := *b.Cluster

@@ -54,7 +54,7 @@ done
 func newClocked(t *testing.T) clocked {
 	h := clocked{testenv.Host{Home: t.TempDir()}}
 	for name, text := range map[string]string{"date": date, "systemctl": systemctl, "off": "0"} {
-		if err := os.WriteFile(filepath.Join(h.Home, name), []byte(text), 0o755); err != nil {
+		if err := testenv.WriteProgram(filepath.Join(h.Home, name), []byte(text), 0o755); err != nil {
 			t.Fatal(err)
 		}
 	}

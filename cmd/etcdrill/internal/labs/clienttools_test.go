@@ -8,6 +8,7 @@ import (
 	"testing"
 
 	"github.com/etcdrill/etcdrill/cmd/etcdrill/internal/cli"
+	"github.com/etcdrill/etcdrill/fixtures/testenv"
 )
 
 // A machine without etcdctl gets the one in etcdrill, behind everything that the user has.
@@ -37,7 +38,7 @@ func TestAddTools(t *testing.T) {
 	if got, err := a.removeTools(both); err != nil || got != own {
 		t.Errorf("removed: got %q, %v; want %q", got, err, own)
 	}
-	if err := os.WriteFile(filepath.Join(own, "etcdctl"), []byte("#!/bin/sh\n"), 0o700); err != nil {
+	if err := testenv.WriteProgram(filepath.Join(own, "etcdctl"), []byte("#!/bin/sh\n"), 0o700); err != nil {
 		t.Fatal(err)
 	}
 	t.Setenv("PATH", own)

@@ -167,7 +167,7 @@ func TestAChangeCountsOnlyAfterAKnownStart(t *testing.T) {
 	s := &Server{unit: SystemdUnit{}}
 	for entry, want := range map[string]bool{"1000.5 host systemd[1]: Starting": true, tomorrow + ".0 host": false, "": false} {
 		// The old time of modification is that of a copy which was moved back.
-		testenv.Must(t, os.WriteFile(journal, []byte("#!/bin/sh\nprintf %s '"+entry+"'"), 0o700), os.Chtimes(journal, longAgo, longAgo))
+		testenv.Must(t, testenv.WriteProgram(journal, []byte("#!/bin/sh\nprintf %s '"+entry+"'"), 0o700), os.Chtimes(journal, longAgo, longAgo))
 		for _, file := range []string{journal, filepath.Join(dir, "removed.d", "removed.conf")} {
 			if got := s.hasChanged(t.Context(), testenv.Host{}, lastStart, file); got != want {
 				t.Errorf("%s after %q: got %t, want %t", file, entry, got, want)

@@ -72,7 +72,7 @@ func TestPowerCutIsRefusedForDataInMemory(t *testing.T) {
 	e.Nodes[0].Host = testenv.Host{}
 	e.Nodes[0].Etcd = lab.Etcd{Service: stoppedService{}, DataDir: dir, WALDir: dir}
 	for stat, want := range map[string]lab.Verdict{"echo tmpfs": lab.Fail, "echo xfs": lab.Pass, "exit 1": lab.Error} {
-		if err := os.WriteFile(filepath.Join(dir, "stat"), []byte("#!/bin/sh\n"+stat), 0o700); err != nil {
+		if err := testenv.WriteProgram(filepath.Join(dir, "stat"), []byte("#!/bin/sh\n"+stat), 0o700); err != nil {
 			t.Fatal(err)
 		}
 		if err := CheckPowerCut(t.Context(), e, e.Nodes); lab.VerdictOf(err) != want {
