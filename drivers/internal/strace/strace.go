@@ -409,7 +409,10 @@ func Probe(ctx context.Context) string {
 	if NeedsConsent() {
 		return probeOwnChild(ctx)
 	}
-	child := exec.CommandContext(ctx, "sleep", "60")
+	child := exec.CommandContext(ctx, "cat") // It waits for input, so it ends with this process, even if that is killed.
+	if _, err := child.StdinPipe(); err != nil {
+		return "could not be tried: " + err.Error()
+	}
 	if err := child.Start(); err != nil {
 		return "could not be tried: " + err.Error()
 	}
