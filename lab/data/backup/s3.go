@@ -64,7 +64,7 @@ func (b *objects) put(ctx context.Context, name, file string) error {
 	if err != nil {
 		return err
 	}
-	defer f.Close()
+	defer func() { _ = f.Close() }() // it is only read
 	info, err := f.Stat()
 	if err != nil {
 		return err
@@ -145,13 +145,14 @@ func (b *objects) putParts(ctx context.Context, key string, f io.ReaderAt, size 
 }
 
 // create sends the request that creates an object, on the condition that there is
-// none. Some servers, such as Backblaze B2, refuse that condition. They are asked
-// for the object right before.
+// none. Some servers, such as Backblaze B2 and Alibaba OSS, refuse that condition. They
+// are asked for the object right before.
 func (b *objects) create(ctx context.Context, key string, send func(minio.PutObjectOptions) error) error {
 	var o minio.PutObjectOptions
 	o.SetMatchETagExcept("*")
 	err := send(o)
-	if minio.ToErrorResponse(err).StatusCode != http.StatusNotImplemented {
+	refusal := minio.ToErrorResponse(err)
+	if refusal.StatusCode != http.StatusNotImplemented && refusal.Code != minio.NotImplemented {
 		return err
 	}
 	_, err = b.client.StatObject(ctx, b.bucket, key, minio.StatObjectOptions{})

@@ -18,7 +18,7 @@ import (
 
 // objectStore is a server with one bucket. It keeps what it was sent.
 type objectStore struct {
-	refuses bool   // any condition, as Backblaze B2 does
+	refuses int    // any condition, with this status
 	rival   string // writes this object as soon as it was asked for
 
 	mu      sync.Mutex
@@ -54,8 +54,8 @@ func (b *objectStore) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		return true
 	}
 	switch {
-	case condition && b.refuses:
-		fail(http.StatusNotImplemented, "NotImplemented")
+	case condition && b.refuses != 0:
+		fail(b.refuses, "NotImplemented")
 	case r.Method == http.MethodHead:
 		data, there := b.objects[key]
 		if !there {
@@ -125,7 +125,11 @@ func serveBucket(t *testing.T, server http.Handler) *objects {
 // also if another one is there since it was looked for.
 func TestCreateObjects(t *testing.T) {
 	small, large := bytes.Repeat([]byte("small "), 10), bytes.Repeat([]byte("large "), 3<<20)
-	for name, refuses := range map[string]bool{"knows the condition": false, "refuses the condition": true} {
+	for name, refuses := range map[string]int{
+		"knows the condition":       0,
+		"refuses like Backblaze B2": http.StatusNotImplemented,
+		"refuses like Alibaba OSS":  http.StatusBadRequest,
+	} {
 		for size, data := range map[string][]byte{"small": small, "large": large} {
 			t.Run(name+", "+size, func(t *testing.T) {
 				server := &objectStore{refuses: refuses, rival: "rival", objects: map[string][]byte{}, parts: map[string][]byte{}}
