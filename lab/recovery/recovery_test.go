@@ -113,6 +113,9 @@ func TestRestore(t *testing.T) {
 	if first := op.Decided; again.Decided.Bump < first.Bump+1_000_000_000 {
 		t.Errorf("second bump %d does not clear the first, %d", again.Decided.Bump, first.Bump)
 	}
+	if first := op.Decided; again.Decided.Bump > first.Bump+1_000_100_000 {
+		t.Errorf("second bump %d counts the first, %d, as lost writes", again.Decided.Bump, first.Bump)
+	}
 }
 
 // Two of three are lost; what the third knows is saved. Then a majority is only down.

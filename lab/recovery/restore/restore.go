@@ -256,7 +256,7 @@ func (r *Restore) decideContinuation(ctx context.Context, e *lab.Env, reader *su
 	// A lost member may have had higher revisions than all others. A billion is a week of
 	// 1,500 writes a second (FE17).
 	d.Highest = max(known.Highest, d.Revision)
-	lost := (d.Highest - d.Revision) * 6 / 5
+	lost := d.Highest - d.Revision
 	d.Bump = RevisionLeap + (lost+salvage.RoundBump-1)/salvage.RoundBump*salvage.RoundBump
 	d.Prepared = true
 	if err := r.checkQuota(e, reader.Records, content.Alarms, func() (int64, error) { return r.measurePrepared(ctx, e) }); err != nil {
