@@ -115,7 +115,7 @@ type Report struct {
 	Restores []string       `json:"restores,omitempty"` // the evidence for each one that somebody else made
 }
 
-// UntestedHosts is a key of Report.Environment: an inventory that was given, and that the drill did not use.
+// UntestedHosts is a key of Report.Environment in stored records: an inventory that was given, and that the drill did not use.
 const UntestedHosts = "untested-hosts"
 
 // The keys of Report.Environment in a game day.

@@ -123,17 +123,30 @@ func TestNoCommandLetsADrillControlTheTerminal(t *testing.T) {
 	}
 }
 
-func TestALabThatStandsInForAnInventoryIsAnnounced(t *testing.T) {
+func TestNoLabStandsInForAnInventory(t *testing.T) {
 	t.Parallel()
 	b := here(t)
 	b.must(t, "up", "--members", "1")
 	defer b.must(t, "down")
-	inventory := testenv.TempFile(t, "prod.yaml", "hosts: [{name: other, address: 127.0.0.1}]")
-	args := []string{"snapshot", "save", "--store", "ssh://missing/backups", "--inventory", inventory}
-	if said, _ := b.command(args...).CombinedOutput(); !strings.Contains(string(said), "this works on a lab") {
-		t.Errorf("without --lab: %s", said)
-	}
-	if said, _ := b.command(append(args, "--lab", "lab")...).CombinedOutput(); strings.Contains(string(said), "this works on a lab") {
-		t.Errorf("with --lab: %s", said)
+	closed := testenv.FreeAddresses(t, 1)[0]
+	inventory := testenv.TempFile(t, "prod.txt", "root@"+closed+"\n")
+
+	const save = "snapshot save --store ssh://missing/backups"
+	for _, c := range []struct{ variable, command, want string }{
+		{command: save, want: "connection refused"},
+		{command: save, variable: "ETCDRILL_DRIVER=local", want: "connection refused"},
+		{command: save, variable: "ETCDRILL_LAB=removed", want: "connection refused"},
+		{command: save, variable: "ETCDRILL_LAB=lab", want: "prod.txt, or the lab lab"},
+		{command: save + " --driver local", want: "prod.txt, or the lab lab"},
+		{command: save + " --lab lab", want: "store ssh://missing/backups"},
+		{command: "check writes", want: "would work on the local lab lab"},
+		{command: "run leader-kill", want: "would not be tested"},
+		{command: "up second", want: "would not be tested"},
+	} {
+		cmd := b.command(append(strings.Fields(c.command), "--inventory", inventory)...)
+		cmd.Env = append(cmd.Env, strings.Fields("ETCDRILL_LAB= ETCDRILL_DRIVER= "+c.variable)...)
+		if said, err := cmd.CombinedOutput(); err == nil || !strings.Contains(string(said), c.want) {
+			t.Errorf("%s %s: %v, and it said: %s", c.variable, c.command, err, said)
+		}
 	}
 }

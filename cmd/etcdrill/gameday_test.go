@@ -84,5 +84,5 @@ func TestRunSaysThatHostsWereNotTested(t *testing.T) {
 	if err := os.WriteFile(filepath.Join(b.dir, "hosts"), []byte("127.0.0.1\n"), 0o600); err != nil {
 		t.Fatal(err)
 	}
-	b.expect(t, exit.Pass, "run put-get --driver ssh --inventory hosts --adopt", "run", "put-get", "--inventory", "hosts")
+	b.expect(t, exit.Usage, "the hosts of hosts would not be tested", "run", "put-get", "--inventory", "hosts")
 }

@@ -105,6 +105,14 @@ func (a *App) Options() drivers.Options {
 
 // OpenNew is open for commands that make labs.
 func (a *App) OpenNew() (lab.Driver, error) {
+	if a.HasTypedInventory() && a.Driver != ssh.Name {
+		return nil, a.RefuseLabElsewhere()
+	}
+	return a.OpenNewBesideInventory()
+}
+
+// OpenNewBesideInventory is OpenNew for commands that may need --inventory for something else, such as the cluster that they copy.
+func (a *App) OpenNewBesideInventory() (lab.Driver, error) {
 	if a.Driver == ssh.Name && a.Inventory == "" {
 		return nil, exit.Usagef("--driver ssh: expected the file with the hosts as well: --inventory FILE").Advise("`etcdrill vm up 3 --inventory FILE` makes three")
 	}

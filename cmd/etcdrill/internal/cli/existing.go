@@ -11,7 +11,6 @@ import (
 	"github.com/spf13/pflag"
 
 	"github.com/etcdrill/etcdrill/drivers/existing"
-	"github.com/etcdrill/etcdrill/drivers/lifecycle"
 	"github.com/etcdrill/etcdrill/drivers/ssh"
 	"github.com/etcdrill/etcdrill/lab"
 	"github.com/etcdrill/etcdrill/lab/base/exit"
@@ -161,39 +160,6 @@ func (a *App) findNeedForHosts() string {
 		return "the member name " + ssh.Localhost
 	}
 	return ""
-}
-
-// meansExisting is true if --inventory was typed, and no lab has to do with it. Variables alone never select a cluster
-// of somebody's. A lab that merely is there doesn't count, or its state would pass for that of the hosts.
-func (a *App) meansExisting(ctx context.Context) (bool, error) {
-	flags := a.Root.PersistentFlags()
-	if a.Opened != nil || a.Command == nil || a.Command.Annotations[worksDirectly] == "" || !flags.Changed("inventory") || a.Inventory == "" {
-		return false, nil
-	}
-	if name := os.Getenv("ETCDRILL_LAB"); name != "" {
-		a.Say("using lab %s, because $ETCDRILL_LAB is set", name)
-		return false, nil
-	}
-	kept, err := lifecycle.FindKept(a.Options().Root)
-	if err != nil {
-		return false, err
-	}
-	if len(kept) > 0 && strings.HasPrefix(a.flag("store"), "ssh://") {
-		a.Say("warning: this works on a lab, not on the cluster of %s, which only names the host of the store. "+
-			"Confirm that with --lab NAME, or remove your labs first to work on that cluster", a.Inventory)
-		return false, nil
-	}
-	if flags.Changed("driver") || os.Getenv("ETCDRILL_DRIVER") != "" {
-		drv, err := a.Open()
-		if err != nil || a.Command.Name() == "status" { // which lists the labs of the driver
-			return false, err
-		}
-		labs, _ := drv.ListLabs(ctx) // a host that is down may be why the command was typed
-		labs = slices.DeleteFunc(labs, func(l lab.FoundLab) bool { return existing.IsOwn(l.ID) })
-		return len(labs) == 0 && (len(kept) == 0 || a.flag("rehearse") != "true"), nil
-	}
-	drv := ssh.New(ssh.Options{Root: a.Options().Root, Inventory: a.Inventory})
-	return !slices.ContainsFunc(kept, func(r lifecycle.Record) bool { return r.Driver == ssh.Name && drv.IsOnHosts(r.ID) }), nil
 }
 
 // Leave closes the existing cluster that the command has opened, if it has.

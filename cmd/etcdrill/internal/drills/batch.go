@@ -190,7 +190,6 @@ type Batch struct {
 	Many     bool
 	Json     bool
 	failFast bool
-	untested string        // see lab.UntestedHosts
 	Page     *reports.Live // nil without --live
 	Live     screen
 	HandOver engine.HandOver                              // nil: people do exercises on the page or the terminal
@@ -277,9 +276,6 @@ func (b *Batch) describeEnvironment(j Job) map[string]string {
 	if b.id != "" {
 		env[results.KeyBatch] = b.id
 		env[results.KeyBatchSize] = strconv.Itoa(b.planned)
-	}
-	if b.untested != "" {
-		env[lab.UntestedHosts] = b.untested
 	}
 	if j.Cluster != "" {
 		env[lab.ClusterName] = j.Cluster

@@ -29,7 +29,7 @@ func (l *likeness) apply(ctx context.Context, a *cli.App, d *lab.Drill, varied [
 	if !d.Cluster.Target().CanDestroy || a.NamesStatefulSet() {
 		return exit.Usagef("--like makes a new lab, but %s would run on an existing cluster. Use one or the other", d.Name)
 	}
-	driver, err := a.OpenNew()
+	driver, err := a.OpenNewBesideInventory()
 	if err != nil {
 		return err
 	}

@@ -45,7 +45,7 @@ be tested.`,
 			if err := checkKeep(keep); err != nil {
 				return err
 			}
-			t.Source, t.NewEnv, t.OpenDriver = args[0], a.Parts.NewEnv, sync.OnceValues(a.OpenNew)
+			t.Source, t.NewEnv, t.OpenDriver = args[0], a.Parts.NewEnv, sync.OnceValues(a.OpenNewBesideInventory)
 			t.LoadDrill = func(file string) (*lab.Drill, error) {
 				drills, err := Choose(a.App, &Choice{set: map[string]string{"SNAPSHOT": file}}, []string{rehearseDrill})
 				if err != nil {

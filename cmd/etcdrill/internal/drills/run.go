@@ -2,6 +2,7 @@ package drills
 
 import (
 	"context"
+	"encoding/json"
 	"fmt"
 	"maps"
 	"os"
@@ -173,13 +174,25 @@ func (r *runCommand) newBatch(ctx context.Context, work []Job) (b *Batch, err er
 			r.parallel = 1
 		}
 	}
-	if r.cmd.Flags().Changed("inventory") && !usesInventory {
-		b.untested = r.Inventory
+	if r.HasTypedInventory() && !usesInventory && !slices.ContainsFunc(listDrills(work), hasStoreOnHost) {
+		return nil, r.RefuseLabElsewhere()
 	}
 
 	isComparison := len(r.vary) > 0 && len(work) > 1
 	b.Quiet = r.Quiet || r.parallel > 1 || b.Json || isComparison && !r.Verbose
 	return b, nil
+}
+
+// hasStoreOnHost tells whether a step needs the inventory to reach its store.
+func hasStoreOnHost(d *lab.Drill) bool {
+	for step := range d.Each {
+		var args struct{ Store string }
+		text, _ := json.Marshal(step.Args) // the record has them as JSON too
+		if json.Unmarshal(text, &args) == nil && strings.HasPrefix(args.Store, "ssh://") {
+			return true
+		}
+	}
+	return false
 }
 
 func (r *runCommand) runLive(ctx context.Context, b *Batch, work []Job) (err error) {

@@ -11,7 +11,7 @@ import (
 // openForRun returns the driver of `run`. For a StatefulSet it prints the way back, also with --quiet.
 func (a commands) openForRun(ctx context.Context, ds []*lab.Drill) (lab.Driver, error) {
 	if !a.NamesStatefulSet() {
-		return a.OpenNew()
+		return a.OpenNewBesideInventory()
 	}
 	driver, releaseCommands, err := a.AdoptStatefulSet(ctx, ds)
 	if err != nil {

@@ -21,7 +21,7 @@ func (a commands) rehearseOperation(ctx context.Context, name string, k operatio
 		return exit.Usagef("--until and --from can't be rehearsed, because a copy doesn't have the members' files").
 			Advise("--dry-run shows what they would restore")
 	}
-	drv, err := a.OpenNew()
+	drv, err := a.OpenNewBesideInventory()
 	if err != nil {
 		return err
 	}

@@ -124,7 +124,7 @@ func (a commands) confirmGone(nodes []string) error {
 
 // rehearseOnEmpty restores the data in a lab with as many members. Nothing there acts on the objects of Kubernetes.
 func (a commands) rehearseOnEmpty(ctx context.Context, r *restore.BackupRestore, h *restore.OnEmpty) error {
-	drv, err := a.OpenNew()
+	drv, err := a.OpenNewBesideInventory()
 	if err != nil {
 		return err
 	}

@@ -15,7 +15,7 @@ import (
 )
 
 func (a commands) snapshotGet() *cobra.Command {
-	l := &rehearsal.Lookup{Copy: true, Foreign: true, OpenDriver: a.OpenNew}
+	l := &rehearsal.Lookup{Copy: true, Foreign: true, OpenDriver: a.OpenNewBesideInventory}
 	cmd := &cobra.Command{
 		Use:   "get NAME|FILE KEY|KIND/NAME",
 		Short: "Print a value, or a Kubernetes object as YAML",

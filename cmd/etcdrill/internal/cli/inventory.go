@@ -1,0 +1,97 @@
+package cli
+
+import (
+	"context"
+	"os"
+	"slices"
+	"strings"
+
+	"github.com/etcdrill/etcdrill/drivers/existing"
+	"github.com/etcdrill/etcdrill/drivers/lifecycle"
+	"github.com/etcdrill/etcdrill/drivers/ssh"
+	"github.com/etcdrill/etcdrill/lab"
+	"github.com/etcdrill/etcdrill/lab/base/exit"
+)
+
+// --inventory can name an existing cluster, the hosts of a lab, or the host of a store. This file decides which is meant.
+
+// HasTypedInventory is false for $ETCDRILL_INVENTORY, which never selects an existing cluster.
+func (a *App) HasTypedInventory() bool {
+	return a.Root != nil && a.Root.PersistentFlags().Changed("inventory") && a.Inventory != ""
+}
+
+// meansExisting is true if --inventory names the cluster that the command is about. A lab that merely exists doesn't count,
+// or its state would pass for that of the hosts. If a lab could be meant as well, it refuses.
+func (a *App) meansExisting(ctx context.Context) (bool, error) {
+	if a.Opened != nil || a.Command == nil || a.Command.Annotations[worksDirectly] == "" || !a.HasTypedInventory() {
+		return false, nil
+	}
+	kept, err := lifecycle.FindKept(a.Options().Root)
+	if err != nil {
+		return false, err
+	}
+	hosts := ssh.New(ssh.Options{Root: a.Options().Root, Inventory: a.Inventory})
+	isOnHosts := func(r lifecycle.Record) bool { return r.Driver == ssh.Name && hosts.IsOnHosts(r.ID) }
+
+	if name := os.Getenv("ETCDRILL_LAB"); name != "" {
+		i := slices.IndexFunc(kept, func(r lifecycle.Record) bool { return r.ID == name })
+		if i >= 0 && !isOnHosts(kept[i]) {
+			return false, a.refuseTwoReadings(name+", which $ETCDRILL_LAB names", "unset ETCDRILL_LAB")
+		}
+		if i >= 0 || a.Driver == ssh.Name {
+			a.Say("using lab %s, because $ETCDRILL_LAB is set", name)
+			return false, nil
+		}
+	}
+
+	switch {
+	case a.Driver == ssh.Name:
+		return a.meansExistingWithSSHDriver(ctx, kept)
+	case a.Root.PersistentFlags().Changed("driver") && !a.isRehearsing():
+		i := slices.IndexFunc(kept, func(r lifecycle.Record) bool { return r.Driver == a.Driver })
+		if i >= 0 {
+			return false, a.refuseTwoReadings(kept[i].ID+" of --driver "+a.Driver, "leave out --driver")
+		}
+	}
+	return !slices.ContainsFunc(kept, isOnHosts), nil
+}
+
+// meansExistingWithSSHDriver also asks the hosts for labs.
+func (a *App) meansExistingWithSSHDriver(ctx context.Context, kept []lifecycle.Record) (bool, error) {
+	drv, err := a.Open()
+	if err != nil || a.Command.Name() == "status" { // which lists the labs of the driver
+		return false, err
+	}
+	labs, _ := drv.ListLabs(ctx) // a host that is down may be why the command was typed
+	if slices.ContainsFunc(labs, func(l lab.FoundLab) bool { return !existing.IsOwn(l.ID) }) {
+		return false, nil
+	}
+	if len(kept) > 0 && a.isRehearsing() { // The hosts may be meant for the copy.
+		return false, a.refuseTwoReadings(kept[0].ID, "remove the lab, or choose another driver")
+	}
+	return true, nil
+}
+
+func (a *App) isRehearsing() bool { return a.flag("rehearse") == "true" }
+
+func (a *App) refuseTwoReadings(labName, forCluster string) error {
+	return exit.Usagef("this could mean the cluster of %s, or the lab %s", a.Inventory, labName).
+		Advise("for the cluster, %s. For the lab, name it with --lab", forCluster)
+}
+
+// RefuseLabElsewhere is the error of a command that would make a lab without using the hosts of --inventory.
+func (a *App) RefuseLabElsewhere() error {
+	return exit.Usagef("this would start a %s lab, and the hosts of %s would not be tested", a.Driver, a.Inventory).
+		Advise("add --driver ssh for a lab on those hosts. To break the cluster that runs on them, adopt it: `etcdrill help drivers`")
+}
+
+// refuseUnusedInventory keeps a command from reporting on a lab when the user believes that it has looked at the hosts.
+func (a *App) refuseUnusedInventory(c *lab.Cluster) error {
+	namesStoreHost := strings.HasPrefix(a.flag("store"), "ssh://")
+	mayNameCopyHosts := a.isRehearsing() || a.hasTyped("like") || a.hasTyped("on")
+	if !a.HasTypedInventory() || c.Driver == ssh.Name || namesStoreHost || mayNameCopyHosts {
+		return nil
+	}
+	return exit.Usagef("this would work on the %s lab %s, not on the hosts of %s", c.Driver, c.ID, a.Inventory).
+		Advise("for the lab, leave out --inventory. For the cluster on those hosts, adopt it first: `etcdrill help drivers`")
+}
