@@ -174,6 +174,8 @@ type journalCore struct {
 	f     io.WriteCloser
 	tell  func(Event)
 	err   error
+
+	secrets Secrets // may be nil
 }
 
 // NewJournal writes to w and calls tell (may be nil) with every event, one at
@@ -227,7 +229,7 @@ func (j *Journal) Add(e Event) {
 	if e.Fault == "" {
 		e.Fault = j.fault
 	}
-	line, err := json.Marshal(e)
+	line, err := c.encode(&e)
 	if err == nil {
 		c.w.Write(line)
 		c.w.WriteByte('\n')

@@ -8,9 +8,10 @@ import (
 	"unicode"
 
 	"github.com/etcdrill/etcdrill/lab"
+	"github.com/etcdrill/etcdrill/lab/base/secrets"
 )
 
-const redacted = "[redacted]"
+const redacted = secrets.Mask
 
 // secretFlags matches the names of the flags whose whole value is a secret.
 const secretFlags = `--?(?:(?:[a-z]+-)*(?:password|passphrase|secret)|token|certificate-key|discovery-token)`
@@ -18,10 +19,11 @@ const secretFlags = `--?(?:(?:[a-z]+-)*(?:password|passphrase|secret)|token|cert
 // secretVariable matches the names of such variables. After a slash, the word is a part of a key or a path.
 const secretVariable = `[A-Z0-9_]*(?:PASSWORD|PASSWD|SECRET)[A-Z0-9_]*=`
 
-// secrets are what must not leave the machine in a report. Each keeps the part that says what was there. What is put
-// there is one word, so that hiding twice changes nothing. A text, in lower case, without any of the hints cannot
-// hold the secret: most texts hold none, and looking for words is quick.
-var secrets = []struct {
+// secretPatterns find the secrets that a run didn't know, such as tokens that a program has got, and those in the records
+// of earlier releases. Each keeps the part that says what was there. What is put there is one word, so that hiding twice
+// changes nothing. A text, in lower case, without any of the hints cannot hold the secret: most texts hold none, and
+// looking for words is quick.
+var secretPatterns = []struct {
 	hints []string
 	find  *regexp.Regexp
 	put   string
@@ -49,10 +51,7 @@ var secrets = []struct {
 		"$1[redacted]"},
 }
 
-var (
-	secretFlag     = regexp.MustCompile(`^` + secretFlags + `$`)
-	bootstrapToken = regexp.MustCompile(`\b[a-z0-9]{6}\.[a-z0-9]{16}\b`) // of kubeadm
-)
+var bootstrapToken = regexp.MustCompile(`\b[a-z0-9]{6}\.[a-z0-9]{16}\b`) // of kubeadm
 
 // redact hides the secrets in what a program has printed, or in a sentence that may quote it. It is not for names and titles.
 func redact(s string) string {
@@ -60,7 +59,7 @@ func redact(s string) string {
 		return s
 	}
 	low := strings.ToLower(s)
-	for _, x := range secrets {
+	for _, x := range secretPatterns {
 		if slices.ContainsFunc(x.hints, func(h string) bool { return strings.Contains(low, h) }) {
 			s = x.find.ReplaceAllString(s, x.put)
 		}
@@ -78,39 +77,26 @@ func redact(s string) string {
 
 // redactArguments hides the secrets in an argument vector, and changes nothing else.
 func redactArguments(argv []string) []string {
-	out := slices.Clone(argv)
+	out := make([]string, len(argv))
+	previous := ""
 	for i, argument := range argv {
-		name, value, hasValue := strings.Cut(argument, "=")
-		switch {
-		case i > 0 && hasSpecialValue(argv[i-1]):
-			out[i] = redactValue(argv[i-1], argument)
-		case hasValue && hasSpecialValue(name):
-			out[i] = name + "=" + redactValue(name, value)
-		default:
-			out[i] = redact(argument)
-		}
+		out[i] = redactArgument(previous, argument)
+		previous = argument
 	}
 	return out
 }
 
-func hasSpecialValue(name string) bool {
-	return slices.Contains([]string{"--user", "ETCDCTL_USER", "--follows"}, name) || secretFlag.MatchString(name)
-}
-
-func redactValue(name, value string) string {
-	switch name {
-	case "--user", "ETCDCTL_USER":
-		if user, _, hasPassword := strings.Cut(value, ":"); hasPassword {
-			return user + ":" + redacted
-		}
-		return redact(value)
-	case "--follows": // Its key may be called anything.
-		if key, probe, hasKey := strings.Cut(value, "="); hasKey {
-			return key + "=" + redact(probe)
-		}
-		return redact(value)
+func redactArgument(previous, argument string) string {
+	if hidden := secrets.HideArgument(previous, argument); hidden != argument {
+		return hidden
 	}
-	return redacted
+	if joined, isJoined := strings.CutPrefix(argument, "--follows="); isJoined {
+		return "--follows=" + redactArgument("--follows", joined)
+	}
+	if key, probe, hasKey := strings.Cut(argument, "="); hasKey && previous == "--follows" { // Its key may be called anything.
+		return key + "=" + redact(probe)
+	}
+	return redact(argument)
 }
 
 // PlainCommand returns an argument vector as one line, which a shell reads as the same arguments. Only secrets differ.

@@ -240,7 +240,7 @@ func (s *set) redact(text []byte) []byte {
 			text = bytes.ReplaceAll(text, []byte(a.value("etcd.password")), []byte("[redacted]"))
 		}
 	}
-	return text
+	return s.Journal.HideSecrets(text)
 }
 
 // now is the time on the clock of the run's record.

@@ -101,12 +101,14 @@ func Run(ctx context.Context, d *lab.Drill, drv lab.Driver, o Options) (*lab.Rep
 		return nil, err
 	}
 	journal := lab.NewJournal(events, start, o.Tell)
+	journal.KeepOut(collectSecrets(d, o.Command))
 	history, err := lab.NewHistory(filepath.Join(dir, "history.jsonl"), start)
 	if err != nil {
 		return nil, errors.Join(err, journal.Close())
 	}
 	r := &run{drill: d, driver: drv, parts: parts, opts: o, dir: dir, journal: journal, history: history}
-	journal.Add(lab.Event{Kind: lab.EventRun, Run: &lab.RunInfo{ID: o.ID, Drill: d, Driver: drv.Name(), Seed: o.Seed, Command: o.Command, Repeat: o.Repeat, Environment: o.Environment}})
+	journal.Add(lab.Event{Kind: lab.EventRun, Run: &lab.RunInfo{ID: o.ID, Drill: hideNamedSecrets(d, o.Command), Driver: drv.Name(),
+		Seed: o.Seed, Command: o.Command, Repeat: o.Repeat, Environment: o.Environment}})
 	verdict, err := r.perform(ctx)
 	broken := errors.Join(history.Close(), r.metricsError)
 	if broken != nil { // The journal says so, or else what is left of the record could pass later.

@@ -13,6 +13,7 @@ import (
 
 	"github.com/etcdrill/etcdrill/lab"
 	"github.com/etcdrill/etcdrill/lab/cluster/operation"
+	"github.com/etcdrill/etcdrill/lab/etcd"
 	"github.com/etcdrill/etcdrill/lab/etcd/settings"
 )
 
@@ -40,6 +41,9 @@ func (r *run) startLab(ctx context.Context) (c *lab.Cluster, err error) {
 	})
 	if err != nil {
 		return nil, err
+	}
+	if login, _ := etcd.ReadLogin(c); login != nil { // The steps that need it report an error.
+		r.journal.AddSecret(login.Password)
 	}
 	if len(r.drill.Prepare) == 0 {
 		r.recordUp(ctx, c)
@@ -110,7 +114,7 @@ func (r *run) saveFiles(ctx context.Context, c *lab.Cluster) {
 				continue // a spare node has neither
 			}
 			if err = os.MkdirAll(dir, 0o755); err == nil {
-				err = os.WriteFile(filepath.Join(dir, name), data, 0o600)
+				err = os.WriteFile(filepath.Join(dir, name), r.journal.HideSecrets(data), 0o600)
 			}
 			if err != nil {
 				r.journal.Add(lab.Event{Kind: lab.EventNote, Host: n.Name, Text: "could not save " + name + ": " + err.Error()})

@@ -69,6 +69,7 @@ func (r *Restore) newLogin(e *lab.Env) (*etcd.Login, error) {
 	if err != nil {
 		return nil, fmt.Errorf("password of %s: %w", r.User, err)
 	}
+	e.Journal.AddSecret(password)
 	return &etcd.Login{User: r.User, Password: password}, nil
 }
 
