@@ -13,6 +13,7 @@ import (
 	"github.com/etcdrill/etcdrill/lab"
 	"github.com/etcdrill/etcdrill/lab/cluster/inspect/survey"
 	"github.com/etcdrill/etcdrill/lab/data/backup"
+	"github.com/etcdrill/etcdrill/lab/data/undelete"
 	"github.com/etcdrill/etcdrill/lab/recovery/restore"
 )
 
@@ -60,7 +61,7 @@ func TestRestoreComparesEncryptionKeys(t *testing.T) {
 			}
 			m.Others = append(m.Others, &lab.Process{Node: m, Name: lab.ProgramAPIServer, Config: filepath.Join(dir, "flags")})
 		}
-		_, ofPrefix := (&backup.RestorePrefix{Snapshot: c.snapshot, Prefix: "/registry/secrets/"}).Do(t.Context(), b.Env, true)
+		_, ofPrefix := (&undelete.RestorePrefix{Snapshot: c.snapshot, Prefix: "/registry/secrets/"}).Do(t.Context(), b.Env, true)
 		ofAll := (&restore.Restore{File: c.snapshot, Force: true}).Decide(t.Context(), b.Env, survey.New(b.Env))
 		for command, err := range map[string]error{"restore": ofAll, "restore-prefix": ofPrefix} {
 			if lab.VerdictOf(err) != c.want || err != nil && !strings.Contains(err.Error(), "lose-secrets") {

@@ -112,11 +112,6 @@ func checkOfError(name string, err error) lab.RestoreCheck {
 	return newCheck(name, lab.VerdictOf(err), "%s", err)
 }
 
-// isPlain tells whether the only question is if a named snapshot restores. What is in it then fails no test.
-func (o *BackupTest) isPlain() bool {
-	return o.named && o.History == "" && o.Metrics == "" && o.EncryptionConfig == ""
-}
-
 func (o *BackupTest) validate() error {
 	switch {
 	case !slices.Contains([]string{PickNewest, PickOldest, PickRandom, PickAll}, o.Pick):

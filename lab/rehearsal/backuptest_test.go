@@ -176,9 +176,9 @@ func TestPickAndJudge(t *testing.T) {
 	put(t, dir, "b c/"+newer, cut, time.Hour)
 	put(t, dir, "nightly_2026-01-03_0300", sound, time.Hour)
 	put(t, record, "empty.db", empty, time.Hour)
-	expect(t, rehearse(t, rehearsal.BackupTest{Source: filepath.Join(record, "empty.db")}, false), lab.Pass, "size warning")
+	expect(t, rehearse(t, rehearsal.BackupTest{Source: filepath.Join(record, "empty.db")}, false), lab.Fail, "size fail")
 	expect(t, rehearse(t, rehearsal.BackupTest{Source: "latest", Store: dir}, false), lab.Pass, "01-03")
-	expect(t, rehearse(t, rehearsal.BackupTest{Source: "empty", Store: record}, false), lab.Pass, "file empty.db")
+	expect(t, rehearse(t, rehearsal.BackupTest{Source: "empty", Store: record}, false), lab.Fail, "file empty.db")
 	expect(t, rehearse(t, rehearsal.BackupTest{Source: "monday", Store: dir}, false), lab.Fail, `named "monday"`)
 	expect(t, rehearse(t, rehearsal.BackupTest{Source: dir, Pick: rehearsal.PickOldest}, false), lab.Pass, "file a/"+old)
 	expect(t, rehearse(t, rehearsal.BackupTest{Source: dir, MaxTime: time.Second}, false), lab.Fail, "time fail")
@@ -206,6 +206,39 @@ func TestPickAndJudge(t *testing.T) {
 	if testenv.Must(t, err, unread); !bytes.Equal(got, want) {
 		t.Errorf("metrics are not those of the worst test:\n%s", got)
 	}
+}
+
+//test:needs labs
+func TestACopyOfOldDataIsNotCalledFresh(t *testing.T) {
+	t.Parallel()
+	l := labtest.Up(t, 1, 0, nil)
+	l.Put(t, "color", "blue")
+	data, dir, history := saveSnapshot(t, l), t.TempDir(), t.TempDir()
+	putNight := func(daysAgo int) string {
+		ago := time.Duration(24*daysAgo+1) * time.Hour
+		name := time.Now().Add(-ago).Format("etcd-20060102-150405.db")
+		put(t, dir, name, data, ago)
+		return filepath.Join(dir, name)
+	}
+	test := func(o rehearsal.BackupTest, want lab.Verdict, text string) {
+		t.Helper()
+		o.MaxAge = 26 * time.Hour
+		expect(t, rehearse(t, o, false), want, text)
+	}
+
+	old := putNight(8)
+	test(rehearsal.BackupTest{Source: dir, History: history}, lab.Fail, "too old")
+	today := putNight(0)
+	test(rehearsal.BackupTest{Source: dir}, lab.Inconclusive, "taken 1h to 8.0 days ago")
+	test(rehearsal.BackupTest{Source: today}, lab.Inconclusive, "taken 1h to 8.0 days ago")
+	testenv.Must(t, os.Remove(old))
+	test(rehearsal.BackupTest{Source: dir, History: history}, lab.Inconclusive, "taken 1h to 8.0 days ago")
+
+	// An index proves that the data was read from the cluster just now.
+	_, _, err := (&backup.SaveSnapshot{Store: dir, NoBoot: true}).Do(t.Context(), l.Env)
+	testenv.Must(t, err, os.Remove(today))
+	test(rehearsal.BackupTest{Source: dir, History: history}, lab.Pass, "age pass")
+	expect(t, rehearse(t, rehearsal.BackupTest{Source: dir}, false), lab.Pass, "age skipped")
 }
 
 // A cluster that was full has an alarm in its snapshots. They restore, on one member and on several.

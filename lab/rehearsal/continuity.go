@@ -71,8 +71,10 @@ const suddenly = 7 * 24 * time.Hour
 func compareSize(last, t *lab.RestoreTest) lab.RestoreCheck {
 	text := fmt.Sprintf("%s without a lease; %s had %s", lab.Counted(int(t.UnleasedKeys), "key"), lab.ShowKey(last.File), lab.FormatCount(int(last.UnleasedKeys)))
 	switch {
-	case t.UnleasedKeys*2 >= last.UnleasedKeys:
+	case t.UnleasedKeys*10 > last.UnleasedKeys*9, last.UnleasedKeys == 0:
 		return passed("size", "%s", text)
+	case t.UnleasedKeys*2 >= last.UnleasedKeys:
+		return warned("size", "at least a tenth smaller: %s", text)
 	case takenOrTested(t).Sub(takenOrTested(last)) > suddenly:
 		return warned("size", "much smaller than over a week ago: %s", text)
 	}

@@ -21,6 +21,8 @@ type candidate struct {
 	taken time.Time // zero: unknown
 	from  string    // where taken comes from
 
+	isTimeProved bool // by its content or its index. Otherwise it may be a new copy of old data
+
 	sample      *sample // nil unless it was read, and is a snapshot with keys
 	pattern     string  // of its job, see groupJobs
 	basePattern string  // see varying
@@ -159,7 +161,7 @@ func (p *picker) findSnapshots(ctx context.Context) (found []candidate, err erro
 func (o *BackupTest) passOverAutomatic(ctx context.Context) {
 	own := slices.DeleteFunc(slices.Clone(o.list.Files), func(f backup.StoredFile) bool { return o.list.Store.IsAutomaticFile(ctx, f.Name) })
 	hasSnapshots := slices.ContainsFunc(own, func(f backup.StoredFile) bool { return usualName.MatchString(path.Base(f.Name)) })
-	if hasSnapshots && o.Pick != PickAll {
+	if (hasSnapshots || o.Source == backup.Latest) && o.Pick != PickAll {
 		o.list.Files = own
 	}
 }

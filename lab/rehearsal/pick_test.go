@@ -117,11 +117,11 @@ func TestBaselineAndSize(t *testing.T) {
 func TestAgeThatIsUnknownDoesNotPass(t *testing.T) {
 	now := time.Now()
 	for _, c := range []candidate{{}, {taken: now.Add(time.Hour)}} {
-		if got := (&BackupTest{MaxAge: time.Hour}).checkAge(c, c, now); got.Verdict != lab.Inconclusive {
+		if got := (&BackupTest{MaxAge: time.Hour}).checkAge(c, c, sighting{}, now); got.Verdict != lab.Inconclusive {
 			t.Errorf("taken %s: %+v", c.taken, got)
 		}
 	}
-	got := (&BackupTest{MaxAge: 26 * time.Hour}).checkAge(candidate{}, candidate{taken: now.Add(-30 * time.Hour)}, now)
+	got := (&BackupTest{MaxAge: 26 * time.Hour}).checkAge(candidate{}, candidate{taken: now.Add(-30 * time.Hour)}, sighting{}, now)
 	if got.Verdict != lab.Fail || !strings.Contains(got.Text, "30h ago") {
 		t.Errorf("%+v", got)
 	}

@@ -68,16 +68,21 @@ func (o *BackupTest) readSample(ctx context.Context, c *candidate) {
 	case len(s.db.Keys) == 0:
 		c.problem = errEmptyCluster
 	default:
-		c.sample = newSample(s.db)
-		c.takeTimeOf(s)
+		c.learnFrom(s)
 	}
 }
 
-// takeTimeOf replaces the time of a file with that of its data.
-func (c *candidate) takeTimeOf(s openSnapshot) {
+// learnFrom samples a file, and replaces its time with that of its data if that has one.
+func (c *candidate) learnFrom(s openSnapshot) {
+	if c.sample == nil && len(s.db.Keys) > 0 {
+		c.sample = newSample(s.db)
+	}
+	// etcdrill writes an index only for data that it has just got from a member.
+	c.isTimeProved = s.index != nil && s.index.Time.Sub(c.taken).Abs() < clockTolerance
 	if d := backup.DateByLeases(s.Path, s.db.Keys); !d.Taken.IsZero() {
 		c.taken = d.Taken
 		c.from = d.From
+		c.isTimeProved = true
 	}
 }
 

@@ -59,7 +59,13 @@ func (o *BackupTest) testSnapshot(ctx context.Context, c choice, of *series) (r 
 	if !o.named {
 		o.Say("Testing %s: %s", lab.ShowKey(c.Name), c.why)
 	}
+	older := o.readOlder(ctx, of, r.At) // first, because each download replaces the one before
 	s, err := o.fetchSnapshot(ctx, *c.candidate, &r)
+	if s.SnapshotFile != nil && o.named {
+		for _, newer := range s.Newer {
+			o.Say("%s", lab.Printable(newer))
+		}
+	}
 	if s.SnapshotFile == nil && o.named {
 		r.Err = err
 	} else if s.SnapshotFile != nil {
@@ -74,9 +80,9 @@ func (o *BackupTest) testSnapshot(ctx context.Context, c choice, of *series) (r 
 		r.add(checkOfError("whole", err))
 	} else {
 		r.add(passed("whole", "checksum and pages are valid: %s at revision %d", lab.Counted(int(r.Keys), "key"), r.Revision))
-		c.takeTimeOf(s)
+		c.learnFrom(s)
 	}
-	o.addAge(&r, c.candidate, of)
+	o.addAge(&r, c.candidate, of, older)
 	r.add(o.checkResources(ctx, *c.candidate)...)
 	if s.db != nil {
 		r.add(o.checkContent(&r.RestoreTest, s.db)...)
@@ -90,24 +96,6 @@ func (o *BackupTest) testSnapshot(ctx context.Context, c choice, of *series) (r 
 		}
 	}
 	return r
-}
-
-func (o *BackupTest) addAge(r *Result, c *candidate, of *series) {
-	newest := of.findNewest()
-	r.newest = newest.taken
-	r.Taken = c.taken.UTC()
-	if !c.taken.IsZero() {
-		r.TakenFrom = c.from
-	}
-	if c != newest && o.Pick == PickAll {
-		return
-	}
-
-	age := o.checkAge(*c, *newest, r.At)
-	if age.Verdict == lab.Fail && of.name != "" {
-		age.Text += ". If this cluster is retired, add " + lab.Quote([]string{"--exclude", of.files[0].Name})
-	}
-	r.add(age)
 }
 
 // isGrowing tells whether a file is still being written.
@@ -151,7 +139,7 @@ func (o *BackupTest) fetchSnapshot(ctx context.Context, c candidate, r *Result) 
 	switch {
 	case !o.named && strings.HasSuffix(c.Name, ".json"):
 		return s, lab.Failf("%s is the index of a backup whose data is missing. `%s` shows the others", name, lab.Etcdrill("backup", "list"))
-	case !o.isPlain() && o.Identity == "" && strings.HasSuffix(c.Name, ".age"): // which doesn't make it a bad backup
+	case o.Identity == "" && strings.HasSuffix(c.Name, ".age"): // which doesn't make it a bad backup
 		return s, fmt.Errorf("%s is encrypted. Give the file with its age secret key as --identity", name)
 	}
 	file, download, err := o.list.Download(ctx, c.Name)
@@ -165,12 +153,7 @@ func (o *BackupTest) fetchSnapshot(ctx context.Context, c candidate, r *Result) 
 		return s, err
 	}
 	s.took = download + time.Since(start)
-	if o.named {
-		for _, newer := range s.Newer {
-			o.Say("%s", lab.Printable(newer))
-		}
-	}
-	if err := checkFormat(name, s.Path); err != nil && !o.isPlain() {
+	if err := checkFormat(name, s.Path); err != nil {
 		return s, err
 	}
 	data, db, err := backup.InspectFile(name, s.Path, s.index)
@@ -204,46 +187,10 @@ func isIncomplete(s openSnapshot, c candidate) bool {
 	return s.Path == s.From && (err != nil || known && c.Size < size+32) // a SHA-256 follows the database
 }
 
-// checkAge applies MaxAge to the newest snapshot, also if another one is tested: that one is old on purpose.
-func (o *BackupTest) checkAge(c, newest candidate, now time.Time) lab.RestoreCheck {
-	age, what := now.Sub(newest.taken), "taken"
-	if c.Name != newest.Name {
-		what = "the newest snapshot, " + lab.ShowKey(newest.Name) + ", was taken"
-	}
-	text := fmt.Sprintf("%s %s ago (%s, by %s)", what, formatAge(age), newest.taken.UTC().Format("2006-01-02 15:04 UTC"), newest.from)
-	unknown := lab.Inconclusive
-	if o.MaxAge == 0 {
-		unknown = lab.Skipped
-	}
-	switch {
-	case newest.taken.IsZero():
-		return newCheck("age", unknown, "the time of the snapshot is unknown. Test a file with the time in its name")
-	case age < -5*time.Minute:
-		return newCheck("age", unknown, "%s is in the future (by %s). Check the clocks, and set TZ to the backup job's time zone", newest.taken.UTC().Format("2006-01-02 15:04 UTC"), newest.from)
-	case o.MaxAge > 0 && age > o.MaxAge:
-		return failed("age", "too old: %s, and --max-age is %s. Check that the backup job still runs", text, formatAge(o.MaxAge))
-	}
-	return passed("age", "%s", text)
-}
-
-func formatAge(d time.Duration) string {
-	switch {
-	case d >= 72*time.Hour:
-		return fmt.Sprintf("%.1f days", d.Hours()/24)
-	case d >= time.Minute:
-		return strings.Replace(strings.TrimSuffix(d.Round(time.Minute).String(), "0s"), "h0m", "h", 1)
-	}
-	return max(d, 0).Round(time.Second).String()
-}
-
 // checkContent looks for an empty cluster, and compares the snapshot with the history.
 func (o *BackupTest) checkContent(t *lab.RestoreTest, db *datadir.Database) (checks []lab.RestoreCheck) {
 	if len(t.Fingerprint) == 0 {
-		const text = "it is a snapshot of an empty cluster. Check which endpoint the backup job saves"
-		if o.isPlain() {
-			return []lab.RestoreCheck{warned("size", text)}
-		}
-		return []lab.RestoreCheck{failed("size", text)}
+		return []lab.RestoreCheck{failed("size", "it is a snapshot of an empty cluster. Check which endpoint the backup job saves")}
 	}
 	switch last := findBaseline(o.listComparable(t, db), t); {
 	case o.History == "":
@@ -370,11 +317,6 @@ func (o *BackupTest) restoreSnapshot(ctx context.Context, s openSnapshot, r *Res
 	if err != nil {
 		checks = append(checks, checkOfError("kubernetes", err))
 	}
-	for _, c := range checks {
-		if o.isPlain() && (c.Verdict == lab.Fail || c.Verdict == lab.Error) {
-			c.Verdict, c.Warning = lab.Skipped, true
-		}
-		r.add(c)
-	}
+	r.add(checks...)
 	return nil
 }

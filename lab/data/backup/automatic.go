@@ -17,13 +17,11 @@ import (
 func (e Entry) IsAutomatic() bool { return e.Backup != nil && e.Backup.Before != "" }
 
 // WarnIfAutomatic is a line for a plan that restores the entry. It is empty if the user saved it.
-func (e Entry) WarnIfAutomatic() string { return warnIfAutomatic(e.Name, e.Backup) }
-
-func warnIfAutomatic(name string, b *Backup) string {
-	if b == nil || b.Before == "" {
+func (e Entry) WarnIfAutomatic() string {
+	if !e.IsAutomatic() {
 		return ""
 	}
-	return fmt.Sprintf("%s is an automatic save from before %s, so it has what that command replaced", name, b.Before)
+	return fmt.Sprintf("%s is an automatic save from before %s, so it has what that command replaced", e.Name, e.Backup.Before)
 }
 
 // IsAutomaticFile tells whether a file of the store is the data or the index of an automatic save.
@@ -35,32 +33,18 @@ func (s Store) IsAutomaticFile(ctx context.Context, file string) bool {
 	return s.entry(ctx, name, nil).IsAutomatic() // users may have such labels too
 }
 
-// NameOrDefault returns the name, if there is one. Otherwise it finds the last backup of a kind that the user saved in
-// a store. The data of a backup counts as a snapshot if there is no other.
-func NameOrDefault(ctx context.Context, e *lab.Env, store string, kind Kind, name string) (string, error) {
-	if name != "" {
-		return name, nil
-	}
-	s, err := OpenStore(e, store)
-	if err != nil {
-		return "", err
-	}
-
-	for _, k := range []Kind{kind, OfHosts} {
-		all, err := s.List(ctx, k)
-		if err != nil {
-			return "", err
-		}
-		if own := slices.DeleteFunc(all, Entry.IsAutomatic); len(own) > 0 {
-			return own[len(own)-1].Name, nil
-		}
-	}
-	return "", lab.Failf("%s has no %s that you saved. An automatic save is used only if you name it", s.Where, kind)
-}
-
 // SaveAutomatic saves a backup before a change.
 func SaveAutomatic(ctx context.Context, e *lab.Env, before string) (name string, b *Backup, err error) {
 	return (&Save{Label: automatic + before, NoBoot: true, before: before}).Do(ctx, e)
+}
+
+// SaveKeysBefore saves a snapshot in the cluster's own store before a command writes keys, and returns its name.
+func SaveKeysBefore(ctx context.Context, e *lab.Env, command string) (string, error) {
+	name, _, err := (&SaveSnapshot{Label: "before-" + command, NoBoot: true, before: command}).Do(ctx, e)
+	if err != nil {
+		return "", fmt.Errorf("nothing was changed, because a snapshot of the current keys could not be saved: %w", err)
+	}
+	return name, nil
 }
 
 // SaveMemberBefore saves a snapshot of what one member has, whatever the others serve.

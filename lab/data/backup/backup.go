@@ -45,6 +45,13 @@ type Backup struct {
 	Missing  []string `json:"missing,omitempty"`  // what could not be saved, and why
 
 	survey *survey.Reader // of the cluster, while the backup is being saved
+	sample *sample        // nil in automatic saves, and in the indexes of some earlier releases
+}
+
+// storedIndex is the content of NAME.json. The sample is no part of a Backup's JSON, which commands print.
+type storedIndex struct {
+	*Backup
+	Sample *sample `json:"sample,omitempty"`
 }
 
 // Kind distinguishes snapshots from backups of all hosts.
@@ -77,9 +84,11 @@ func readIndex(name string, r io.Reader) (*Backup, error) {
 		return nil, err
 	}
 	b := &Backup{}
-	if err := json.Unmarshal(data, b); err != nil {
+	stored := storedIndex{Backup: b}
+	if err := json.Unmarshal(data, &stored); err != nil {
 		return nil, lab.Failf("the index of %s is damaged: %s", name, err)
 	}
+	b.sample = stored.Sample
 	if b.Version != 1 || b.ID == "" || b.Data == nil && len(b.Names) == 0 {
 		return nil, lab.Failf("the index of %s was not written by this version of etcdrill (format %d, expected 1)", name, b.Version)
 	}
@@ -90,7 +99,7 @@ func readIndex(name string, r io.Reader) (*Backup, error) {
 }
 
 func (b *Backup) index() ([]byte, error) {
-	data, err := json.MarshalIndent(b, "", "  ")
+	data, err := json.MarshalIndent(storedIndex{Backup: b, Sample: b.sample}, "", "  ")
 	return append(data, '\n'), err
 }
 
@@ -100,8 +109,6 @@ func (b *Backup) revision() int64 {
 	}
 	return b.Data.Revision
 }
-
-func (b *Backup) hasKeys() bool { return b.Data != nil && b.Data.Keys > 0 }
 
 // The roles of a host.
 const (

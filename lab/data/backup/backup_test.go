@@ -300,11 +300,11 @@ func TestStore(t *testing.T) {
 		return len(all)
 	}
 	had := files()
-	_, gone, err := (&backup.Prune{Kind: backup.OfHosts, Keep: 1}).Do(ctx, b.Env, true)
-	if err != nil || len(gone) != 2 || files() != had {
-		t.Fatalf("%v %v", gone, err)
+	pruned, err := (&backup.Prune{Kind: backup.OfHosts, Keep: 1}).Do(ctx, b.Env, true)
+	if err != nil || len(pruned.Gone) != 2 || files() != had {
+		t.Fatalf("%v %v", pruned.Gone, err)
 	}
-	if _, _, err := (&backup.Prune{Kind: backup.OfHosts, Keep: 1}).Do(ctx, b.Env, false); err != nil {
+	if _, err := (&backup.Prune{Kind: backup.OfHosts, Keep: 1}).Do(ctx, b.Env, false); err != nil {
 		t.Fatal(err)
 	}
 	all, err := store.List(ctx, backup.OfHosts)
@@ -321,9 +321,9 @@ func TestStore(t *testing.T) {
 		t.Fatal(err)
 	}
 	refused(b.t, all[1].Verify(ctx, ""), "the file is damaged")
-	_, gone, err = (&backup.Prune{Kind: backup.OfHosts, Keep: 1, Automatic: true}).Do(ctx, b.Env, false)
-	if err != nil || len(gone) > 0 {
-		t.Errorf("gone: %v %v", gone, err)
+	pruned, err = (&backup.Prune{Kind: backup.OfHosts, Keep: 1, Automatic: true}).Do(ctx, b.Env, false)
+	if err != nil || len(pruned.Gone) > 0 {
+		t.Errorf("gone: %v %v", pruned.Gone, err)
 	}
 }
 

@@ -19,7 +19,7 @@ const Live = "live"
 
 // Diff compares two backups, or one with the present lab.
 type Diff struct {
-	Kind     Kind   // OfData compares keys alone
+	Kind     Kind   // OfData compares the databases alone
 	Store    string // see OpenStore
 	Identity string // file with age secret keys on this machine, for snapshots that are encrypted
 }
@@ -29,7 +29,7 @@ type Diff struct {
 type Difference struct {
 	Members       []string `json:"members"`
 	Configuration []string `json:"configuration"`
-	Keys          []Change `json:"keys"`
+	DataDifference
 	// NoKeys says why keys were not compared, when they were not.
 	NoKeys string `json:"noKeys,omitempty"`
 	// NoChecksum names the files whose values could not be verified, see Snapshot.NoChecksum.
@@ -37,7 +37,7 @@ type Difference struct {
 }
 
 func (d Difference) Lines() []string {
-	out := slices.Concat(d.Members, d.Configuration)
+	out := slices.Concat(d.Members, d.Configuration, d.Access)
 	for _, c := range d.Keys {
 		out = append(out, c.String())
 	}
@@ -47,11 +47,11 @@ func (d Difference) Lines() []string {
 // Do verifies and compares two backups. The names are as in [Store.Find], or live.
 // Snapshots may also be files, as in [Verify].
 func (d Diff) Do(ctx context.Context, e *lab.Env, before, after string) (out Difference, err error) {
-	a, keysA, err := d.read(ctx, e, before)
+	a, dataA, err := d.read(ctx, e, before)
 	if err != nil {
 		return out, err
 	}
-	b, keysB, err := d.read(ctx, e, after)
+	b, dataB, err := d.read(ctx, e, after)
 	if err != nil {
 		return out, err
 	}
@@ -68,20 +68,14 @@ func (d Diff) Do(ctx context.Context, e *lab.Env, before, after string) (out Dif
 		}
 	}
 	switch {
-	case keysA == nil:
+	case dataA == nil:
 		out.NoKeys = before + " has no data that can be read"
-	case keysB == nil:
+	case dataB == nil:
 		out.NoKeys = after + " has no data that can be read"
-	case before == Live && after == Live:
-	case before == Live:
-		out.Keys, err = diffLive(ctx, e, "", keysB)
-	case after == Live:
-		out.Keys, err = diffLive(ctx, e, "", keysA)
-		reverse(out.Keys)
 	default:
-		out.Keys = DiffKeys(keysA, keysB)
+		out.DataDifference = DiffData(dataA, dataB)
 	}
-	return out, err
+	return out, nil
 }
 
 // unverified tells whether the values of its data could not be verified.
@@ -91,7 +85,7 @@ func (b *Backup) unverified() bool { return b != nil && b.Data != nil && b.Data.
 // initial settings, which a restore always changes. It returns an error if one of them
 // has no readable data.
 func (d Diff) ToRestore(ctx context.Context, e *lab.Env, ref string) (out Difference, err error) {
-	now, keys, err := d.read(ctx, e, Live)
+	now, has, err := d.read(ctx, e, Live)
 	if err != nil {
 		return out, err
 	}
@@ -99,49 +93,43 @@ func (d Diff) ToRestore(ctx context.Context, e *lab.Env, ref string) (out Differ
 	if err != nil {
 		return out, err
 	}
-	if keys == nil || had == nil {
+	if has == nil || had == nil {
 		return out, fmt.Errorf("backup %s and the cluster cannot be compared: one of them has no data that can be read", ref)
 	}
-	if out.Keys, err = diffLive(ctx, e, "", had); err != nil {
-		return out, err
-	}
+	out.DataDifference = DiffData(has, had)
 	out.Members = diffRoles(now, then)
 	out.Configuration, err = diffConfiguration(now, then, true)
 	return out, err
 }
 
-// read verifies and reads a backup and its keys. keys is nil if it has none. It is empty for
-// a cluster that serves, because diffLive reads those.
-func (d Diff) read(ctx context.Context, e *lab.Env, ref string) (b *Backup, keys etcd.Keys, err error) {
-	if d.Kind == OfData && ref == Live {
-		_, err = etcd.FindAnswering(ctx, e)
-		return nil, etcd.Keys{}, err
+// read verifies and reads a backup, or the present cluster. data is nil if it has none.
+func (d Diff) read(ctx context.Context, e *lab.Env, ref string) (b *Backup, data *datadir.Database, err error) {
+	if ref == Live {
+		if d.Kind == OfHosts {
+			if b, err = Inspect(ctx, e); err != nil || !b.Served {
+				return b, nil, err
+			}
+		}
+		data, err = ReadLive(ctx, e)
+		return b, data, err
 	}
 	if d.Kind == OfData {
 		v := Verify{Snapshot: ref, Store: d.Store, Identity: d.Identity, Copy: true}
 		err = v.with(ctx, e, func(_ string, found *Backup, db *datadir.Database) error {
-			b, keys = found, db.Keys
+			b, data = found, db
 			return nil
 		})
-		return b, keys, err
-	}
-	if ref == Live {
-		if b, err = Inspect(ctx, e); err != nil || !b.Served {
-			return b, nil, err
-		}
-		return b, etcd.Keys{}, nil
+		return b, data, err
 	}
 	_, found, err := FindOfHosts(ctx, e, d.Store, ref)
 	if err != nil {
 		return nil, nil, err
 	}
 	err = found.with(ctx, d.Identity, func(_ string, db *datadir.Database) error {
-		if db != nil {
-			keys = db.Keys
-		}
+		data = db
 		return nil
 	})
-	return found.Backup, keys, err
+	return found.Backup, data, err
 }
 
 // ReadKeys verifies a snapshot and reads its keys, or reads those of the running

@@ -10,6 +10,7 @@ import (
 	clientv3 "go.etcd.io/etcd/client/v3"
 
 	"github.com/etcdrill/etcdrill/drivers/local/labtest"
+	"github.com/etcdrill/etcdrill/fixtures/testenv"
 	"github.com/etcdrill/etcdrill/lab"
 	"github.com/etcdrill/etcdrill/lab/data/backup"
 )
@@ -47,5 +48,35 @@ func TestDiffLive(t *testing.T) {
 	}
 	if got, want := diff(backup.Live, "s0"), diff("s1", "s0"); !slices.Equal(got, want) {
 		t.Errorf("%#v, want %#v", got, want)
+	}
+}
+
+//test:needs labs
+func TestDiffNamesUsersRolesAndLeases(t *testing.T) {
+	t.Parallel()
+	b := newBench(t, 1, 0)
+	ctx := testenv.Within(t, 2*time.Minute)
+	cli := labtest.Connect(t, b.Cluster)
+	_, putErr := cli.Put(ctx, "config", "1")
+	_, userErr := cli.UserAdd(ctx, "alice", "old")
+	_, _, snapshotErr := (&backup.SaveSnapshot{Label: "monday", NoBoot: true}).Do(ctx, b.Env)
+	testenv.Must(t, putErr, userErr, snapshotErr)
+	b.save("monday")
+
+	lease, err := cli.Grant(ctx, 3600)
+	testenv.Must(t, err)
+	_, putErr = cli.Put(ctx, "config", "1", clientv3.WithLease(lease.ID))
+	_, lockErr := cli.Put(ctx, "lock", "", clientv3.WithLease(lease.ID))
+	_, userErr = cli.UserAdd(ctx, "mallory", "secret")
+	_, passwordErr := cli.UserChangePassword(ctx, "alice", "new")
+	_, roleErr := cli.RoleAdd(ctx, "all")
+	testenv.Must(t, putErr, lockErr, userErr, passwordErr, roleErr)
+
+	want := []string{"~ user alice", "+ user mallory", "+ role all", "+ lease of config", "+ lock"}
+	for _, kind := range []backup.Kind{backup.OfData, backup.OfHosts} {
+		d, err := backup.Diff{Kind: kind}.Do(ctx, b.Env, "monday", backup.Live)
+		if err != nil || !slices.Equal(d.Lines(), want) {
+			t.Errorf("%s diff: %q, %v", kind, d.Lines(), err)
+		}
 	}
 }

@@ -12,9 +12,10 @@
 // keys are only stored encrypted.
 //
 // [Verify] verifies that a snapshot can be restored in a lab. [Diff] compares two
-// backups, or one with the present lab. [Prune] deletes old backups, but never the
-// last valid one. [Entry.Export] and [Import] copy a backup as one archive. Package
-// recovery restores backups.
+// backups, or one with the present lab. [Prune] deletes old backups, but never a
+// cluster's last valid one, and holds the last one before a large loss of keys.
+// [Entry.Export] and [Import] copy a backup as one archive. Package recovery restores
+// backups.
 //
 // A save that is killed leaves no backup, and its temporary files are removed with the
 // lab.

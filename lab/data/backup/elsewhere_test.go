@@ -262,8 +262,9 @@ func elsewhere(t *testing.T, e *lab.Env, ref, dir string) {
 	}
 	_, err = kept.Find(ctx, backup.OfData, "third")
 	refused(t, err, "2 others")
-	if _, gone, err := (&backup.Prune{Kind: backup.OfData, Store: ref, Retention: backup.Retention{Keep: 1}}).Do(ctx, e, false); err != nil || len(gone) != 1 || gone[0].Name != first {
-		t.Errorf("pruned %v, %v", gone, err)
+	pruned, err := (&backup.Prune{Kind: backup.OfData, Store: ref, Keep: 1}).Do(ctx, e, false)
+	if err != nil || len(pruned.Gone) != 1 || pruned.Gone[0].Name != first {
+		t.Errorf("pruned %v, %v", pruned.Gone, err)
 	}
 	if got := listDirectory(t, dir); !slices.Equal(got, want[2:]) {
 		t.Errorf("left in the store: %q, want %q", got, want[2:])

@@ -57,6 +57,9 @@ func (s Store) ListAll(ctx context.Context) (l *Listing, err error) {
 	return l, nil
 }
 
+// ListBeside lists the directory of a single file, without its subdirectories.
+func (l *Listing) ListBeside(ctx context.Context) ([]StoredFile, error) { return l.list(ctx, flat) }
+
 // ListStream saves a stream to a temporary file, and lists that under a name.
 func ListStream(name string, r io.Reader) (*Listing, error) {
 	l := &Listing{Single: true, Atomic: true, Files: []StoredFile{{Name: name}}}

@@ -23,7 +23,7 @@ const (
 )
 
 // Packing says how a snapshot is compressed and encrypted. The index is never
-// encrypted. It has the number of keys and their prefixes.
+// encrypted. Beside encrypted data, it has the number of keys but none of their names.
 type Packing struct {
 	Compress   bool     // by zstd
 	Recipients []string // age public keys; without any it is not encrypted

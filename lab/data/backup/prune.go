@@ -1,21 +1,19 @@
 package backup
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"slices"
-	"time"
 
 	"github.com/etcdrill/etcdrill/lab"
 	"github.com/etcdrill/etcdrill/lab/cluster/gate"
 )
 
-// Prune deletes old backups of one kind. It keeps all that one of its fields selects,
-// those that etcdrill saved before an operation, and those without a readable index.
-// Automatic saves take no place in that selection. It always keeps the user's newest
-// valid one, which it verifies first. If none is valid, it
-// deletes nothing.
+// Prune deletes old backups of one kind. It applies its rule to each cluster's line of backups, and holds the last one
+// before a large loss of keys. It keeps what it can't place in a line, and by default what etcdrill saved before an
+// operation. It always keeps the newest valid backup of a line, which it verifies first. If a line has none, it deletes nothing.
 type Prune struct {
 	Kind  Kind   `yaml:"-"`
 	Store string `doc:"store: DIRECTORY, ssh://HOST/PATH or s3://BUCKET/PREFIX?endpoint=URL (default: the cluster's own store)"`
@@ -32,104 +30,54 @@ func (p *Prune) Valid() error {
 	return p.Retention.Valid()
 }
 
-// Retention selects the backups to keep.
-type Retention struct {
-	Keep   int `min:"0" doc:"keep the last N"`
-	Hourly int `min:"0" doc:"keep the last one of each of the last N hours"`
-	Daily  int `min:"0" doc:"keep the last one of each of the last N days"`
-	Weekly int `min:"0" doc:"keep the last one of each of the last N weeks"`
+// Pruned is what pruning has done, or would do.
+type Pruned struct {
+	Kept, Gone []Entry
+	// Notes explain what stays although the retention rule has no place for it.
+	Notes []string
 }
 
-func (p *Retention) Valid() error {
-	if p.Keep+p.Hourly+p.Daily+p.Weekly == 0 {
-		return lab.KeyErrorf("{keep}, {hourly}, {daily}, {weekly}: expected at least one of them, to say what to keep")
+// choose divides backups into those to keep and those to delete. sound verifies one of them.
+func (p *Prune) choose(all []Entry, sound func(Entry) error) (choice, error) {
+	c := newChoice(all)
+	own := newLineage(slices.DeleteFunc(slices.Clone(all), Entry.IsAutomatic)).lines()
+	c.add(p.selectFrom(own), own, func(Entry) bool { return true })
+	lines := own
+	if p.Automatic {
+		withAutomatic := newLineage(all).lines()
+		c.add(p.selectFrom(withAutomatic), withAutomatic, Entry.IsAutomatic)
+		lines = slices.Concat(own, withAutomatic)
 	}
-	return nil
+
+	for _, l := range lines {
+		if !slices.ContainsFunc(l, c.deletes) {
+			continue
+		}
+		valid, err := findNewestValid(l, sound)
+		if err != nil {
+			return choice{}, fmt.Errorf("nothing is deleted, because no %s is valid: %w", p.Kind, err)
+		}
+		delete(c.gone, l[valid].Name)
+	}
+	return c, nil
 }
 
-// bucket is a unit of time. The last backup of each one is kept.
-type bucket struct {
-	keep int
-	name func(t time.Time) string
-}
-
-func (p *Retention) buckets() []bucket {
-	return []bucket{
-		{p.Hourly, func(t time.Time) string { return t.Format("2006-01-02 15") }},
-		{p.Daily, func(t time.Time) string { return t.Format("2006-01-02") }},
-		{p.Weekly, func(t time.Time) string {
-			year, week := t.ISOWeek()
-			return fmt.Sprintf("%d week %d", year, week)
-		}},
-	}
-}
-
-// stay tells which backups to keep. saved has their times, the oldest first. Backups
-// without a time are kept.
-func (p *Retention) stay(saved []time.Time) []bool {
-	keep := make([]bool, len(saved))
-	left := p.Keep
-	for i, t := range slices.Backward(saved) {
-		if keep[i] = left > 0 || t.IsZero(); !t.IsZero() { // a file of another tool takes no place of ours
-			left--
-		}
-	}
-	for _, b := range p.buckets() {
-		seen := map[string]bool{}
-		for i, t := range slices.Backward(saved) {
-			if name := b.name(t); !t.IsZero() && !seen[name] && len(seen) < b.keep {
-				seen[name], keep[i] = true, true
-			}
-		}
-	}
-	return keep
-}
-
-// choose divides backups into those to keep and those to delete. sound verifies one of
-// them.
-func (p *Prune) choose(all []Entry, sound func(Entry) error) (stay, gone []Entry, err error) {
-	keep := p.selectRetained(all)
-	if !slices.Contains(keep, false) {
-		return all, nil, nil
-	}
-	valid, err := findNewestValid(all, sound)
-	if err != nil {
-		return nil, nil, fmt.Errorf("nothing is deleted, because no %s is valid: %w", p.Kind, err)
-	}
-	keep[valid] = true
-
-	for i, e := range all {
-		unproved := all[valid].IsAutomatic() && !e.IsAutomatic() // it may be the user's last good one
-		if keep[i] || unproved {
-			stay = append(stay, e)
-		} else {
-			gone = append(gone, e)
-		}
-	}
-	return stay, gone, nil
-}
-
-// selectRetained applies the retention to the user's backups alone. If automatic saves may be deleted, they stay
-// only where the retention selects them among all.
-func (p *Prune) selectRetained(all []Entry) []bool {
-	times := make([]time.Time, len(all))
-	ownTimes := make([]time.Time, len(all))
-	for i, e := range all {
-		if e.Backup != nil {
-			times[i] = e.Backup.Time.UTC()
-		}
-		if !e.IsAutomatic() {
-			ownTimes[i] = times[i]
-		}
+// chooseAfter prunes the line of a snapshot that was just saved, but keeps what another line needs.
+func (p *Retention) chooseAfter(all []Entry, saved *Backup) (choice, error) {
+	all = slices.DeleteFunc(slices.Clone(all), func(e Entry) bool {
+		return e.Problem != nil || e.IsAutomatic() || e.Backup.Label != saved.Label
+	})
+	i := slices.IndexFunc(all, func(e Entry) bool { return e.Backup.ID == saved.ID && e.hasSample() })
+	if i < 0 {
+		return choice{}, errors.New("nothing is deleted, because the store doesn't list the new snapshot")
 	}
 
-	keep := p.stay(ownTimes)
-	for i, amongAll := range p.stay(times) {
-		if p.Automatic && all[i].IsAutomatic() {
-			keep[i] = amongAll
-		}
-	}
-	return keep
+	lineage := newLineage(all)
+	own := lineage.lineTo(all[i])
+	others := slices.DeleteFunc(lineage.lines(), func(l line) bool { return l.last().Name == own.last().Name })
+	c := newChoice(all)
+	c.add(p.selectFrom(append(others, own)), []line{own}, func(Entry) bool { return true })
+	return c, nil
 }
 
 // findNewestValid takes an automatic save only if none of the user's is valid.
@@ -155,49 +103,81 @@ func findNewestValid(all []Entry, sound func(Entry) error) (int, error) {
 }
 
 // Do deletes the backups, or with dry only lists them.
-func (p *Prune) Do(ctx context.Context, e *lab.Env, dry bool) (stay, gone []Entry, err error) {
+func (p *Prune) Do(ctx context.Context, e *lab.Env, dry bool) (Pruned, error) {
 	store, err := OpenStore(e, p.Store)
 	if err != nil {
-		return nil, nil, err
+		return Pruned{}, err
 	}
-	everything := func(Entry) bool { return true }
-	r := p.newRemoval(store, everything, func(e Entry) error { return e.Verify(ctx, p.Identity) })
+	r := &removal{store: store, choose: func(ctx context.Context) (choice, error) {
+		all, err := store.List(ctx, p.Kind)
+		if err != nil {
+			return choice{}, err
+		}
+		notes := p.addMissingSamples(ctx, all)
+		c, err := p.choose(all, func(e Entry) error { return e.Verify(ctx, p.Identity) })
+		c.notes = notes
+		return c, cmp.Or(ctx.Err(), err)
+	}}
 
 	if dry {
 		_, err = r.Plan(ctx, e)
-		return r.kept, r.planned, err
+		return r.describe(r.planned), err
 	}
 	err = gate.PassToStore(ctx, e, store.Dir, r)
-	return r.kept, r.gone, err
+	return r.describe(r.gone), err
 }
 
-// PruneAfter deletes the predecessors of a snapshot that was just saved and verified, so it needs no secret key. These
-// have its cluster and its label, and no higher revision: a cluster that has lost its data keeps its ID.
-// A snapshot without keys replaces none that has some.
-func (p *Retention) PruneAfter(ctx context.Context, e *lab.Env, store Store, saved *Backup) (gone []Entry, err error) {
-	isPredecessor := func(e Entry) bool {
-		if e.Problem != nil || e.Backup.hasKeys() && !saved.hasKeys() {
-			return false
+// addMissingSamples reads the data of automatic saves, and of backups whose index has no sample because an earlier release
+// wrote it. It returns a note for each one that can't be read, and therefore stays.
+func (p *Prune) addMissingSamples(ctx context.Context, all []Entry) (notes []string) {
+	for _, e := range all {
+		isSpared := e.IsAutomatic() && !p.Automatic
+		if isSpared || e.Problem != nil || e.hasSample() {
+			continue
 		}
-		return e.Backup.Cluster == saved.Cluster && e.Backup.Label == saved.Label && e.Backup.revision() <= saved.revision()
+		if err := e.readMissingSample(ctx, p.Identity); err != nil {
+			notes = append(notes, fmt.Sprintf("%s stays, because its data can't be compared with later %ss: %s", e.Name, p.Kind, err))
+		}
 	}
-	r := (&Prune{Kind: OfData, Retention: *p}).newRemoval(store, isPredecessor, func(e Entry) error {
-		if e.Backup.ID != saved.ID {
-			return fmt.Errorf("%s is not the one that was just saved", e.Name)
-		}
-		return nil
-	})
-	err = gate.PassToStore(ctx, e, store.Dir, r)
-	return r.gone, err
+	return notes
 }
 
-// newRemoval prunes among the backups that count.
-func (p *Prune) newRemoval(store Store, counts func(Entry) bool, sound func(Entry) error) *removal {
-	return &removal{store: store, choose: func(ctx context.Context) (stay, gone []Entry, err error) {
-		all, err := store.List(ctx, p.Kind)
+func (e Entry) readMissingSample(ctx context.Context, identity string) error {
+	file, done, err := e.Open(ctx, identity)
+	if err != nil {
+		return err
+	}
+	e.Backup.sample, err = readSample(file, e.Backup.revision(), "")
+	return errors.Join(err, done())
+}
+
+// PruneAfter deletes the predecessors of a snapshot that was just saved and verified, if they have its label. It reads
+// only indexes, so it needs no secret key.
+func (p *Retention) PruneAfter(ctx context.Context, e *lab.Env, store Store, saved *Backup) (Pruned, error) {
+	r := &removal{store: store, choose: func(ctx context.Context) (choice, error) {
+		all, err := store.List(ctx, OfData)
 		if err != nil {
-			return nil, nil, err
+			return choice{}, err
 		}
-		return p.choose(slices.DeleteFunc(all, func(e Entry) bool { return !counts(e) }), sound)
+		c, err := p.chooseAfter(all, saved)
+		c.notes = explainUnrelated(c, saved)
+		return c, err
 	}}
+	err := gate.PassToStore(ctx, e, store.Dir, r)
+	return r.describe(r.gone), err
+}
+
+// explainUnrelated tells a backup job that its store may grow.
+func explainUnrelated(c choice, saved *Backup) []string {
+	unrelated := 0
+	for _, e := range c.all {
+		if e.Backup.Cluster == saved.Cluster && !c.judged[e.Name] {
+			unrelated++
+		}
+	}
+	if unrelated == 0 {
+		return nil
+	}
+	return []string{fmt.Sprintf("not pruned: %s with this cluster ID, because nothing shows that the new one continues the same data",
+		lab.Counted(unrelated, "snapshot"))}
 }

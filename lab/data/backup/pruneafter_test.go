@@ -21,6 +21,7 @@ import (
 func addNight(t *testing.T, s Store, night int, size int64, change func(*Backup)) (string, *Backup) {
 	t.Helper()
 	b := &Backup{Version: 1, ID: fmt.Sprint(night), Time: time.Date(2026, 1, night, 0, 0, 0, 0, time.UTC), Cluster: "ours", Data: &Snapshot{Revision: int64(night)}}
+	b.sample = newModelCluster("ours", 1).save(b.Time).Backup.sample
 	if change != nil {
 		change(b)
 	}
@@ -45,38 +46,63 @@ func TestPruneAfter(t *testing.T) {
 	addNight(t, s, 4, 1, func(b *Backup) { b.Before = "restore" })
 	addNight(t, s, 5, 1, func(b *Backup) { b.Data.Revision = 1000 }) // before the cluster lost its data
 	addNight(t, s, 6, 1, nil)
-	addNight(t, s, 7, 1, func(b *Backup) { b.Cluster = "theirs" })
+	addNight(t, s, 7, 1, func(b *Backup) { b.sample = nil }) // of an earlier release
 	_, saved := addNight(t, s, 8, 1, nil)
 	before, err := s.ListFiles(t.Context())
 	testenv.Must(t, err)
 	lost := &Backup{ID: "lost", Cluster: "ours", Data: saved.Data}
-	if gone, err := (&Retention{Keep: 1}).PruneAfter(t.Context(), noCluster(), s, lost); err == nil || len(gone) > 0 {
-		t.Errorf("pruned %v although the new snapshot is not in the store: %v", gone, err)
+	if pruned, err := (&Retention{Keep: 1}).PruneAfter(t.Context(), noCluster(), s, lost); err == nil || len(pruned.Gone) > 0 {
+		t.Errorf("pruned %v although the new snapshot is not in the store: %v", pruned.Gone, err)
 	}
-	_, err = (&Retention{Keep: 2}).PruneAfter(t.Context(), noCluster(), s, saved)
+	pruned, err := (&Retention{Keep: 2}).PruneAfter(t.Context(), noCluster(), s, saved)
 	testenv.Must(t, err)
 	want := slices.DeleteFunc(before, func(name string) bool { return strings.HasPrefix(name, old) })
 	if got, err := s.ListFiles(t.Context()); err != nil || !slices.Equal(got, want) {
 		t.Errorf("left %q, %v\nwant %q", got, err, want)
 	}
-}
-
-func TestEmptySnapshotsDontPushOutOnesWithKeys(t *testing.T) {
-	s, err := OpenStore(nil, t.TempDir())
-	testenv.Must(t, err)
-	addNight(t, s, 1, 1, func(b *Backup) { b.Data.Keys = 21 })
-	empty, _ := addNight(t, s, 2, 1, nil)
-	_, saved := addNight(t, s, 3, 1, nil)
-	gone, err := (&Retention{Keep: 1}).PruneAfter(t.Context(), noCluster(), s, saved)
-	if err != nil || len(gone) != 1 || gone[0].Name != empty {
-		t.Errorf("pruned %v, %v; want only %s", gone, err, empty)
+	if len(pruned.Notes) != 1 || !strings.Contains(pruned.Notes[0], "not pruned: 2 snapshots") {
+		t.Errorf("notes: %q", pruned.Notes)
 	}
 }
 
-func TestForeignFilesDontCount(t *testing.T) {
-	now := time.Now()
-	if got := (&Retention{Keep: 2}).stay([]time.Time{now, now, now, {}, {}}); !slices.Equal(got, []bool{false, true, true, true, true}) {
-		t.Errorf("keeps %v", got)
+func TestHoldOutlivesTheSnapshotsThatShowTheLoss(t *testing.T) {
+	s, err := OpenStore(nil, t.TempDir())
+	testenv.Must(t, err)
+	c := newModelCluster("ours", 100)
+	night := 0
+	saveNight := func() []Entry {
+		night++
+		_, saved := addNight(t, s, night, 1, func(b *Backup) { *b = *c.save(b.Time).Backup })
+		_, err := (&Retention{Keep: 1}).PruneAfter(t.Context(), noCluster(), s, saved)
+		testenv.Must(t, err)
+		all, err := s.List(t.Context(), OfData)
+		testenv.Must(t, err)
+		return all
+	}
+
+	good := saveNight()[0].Name
+	c.deleteIf(func(key string) bool { return strings.HasSuffix(key, "7") })
+	for left := holdDays + 1; left > 0; left-- {
+		all := saveNight()
+		want := fmt.Sprintf("held for %s: about 10 keys were deleted after it", lab.Counted(min(left, holdDays), "more day"))
+		if len(all) != 2 || all[0].Name != good || fmt.Sprint(all[0].Hold) != want || len(all[0].holdFiles) != 1 {
+			t.Fatalf("night %d: the store has %+v, want %s, %s", night, all, good, want)
+		}
+	}
+	saveNight()
+	if files, err := os.ReadDir(s.Dir); err != nil || len(files) != 2 {
+		t.Errorf("after the hold, the store has %v, %v", files, err)
+	}
+}
+
+func TestDamagedHoldFileStillHolds(t *testing.T) {
+	s, err := OpenStore(nil, t.TempDir())
+	testenv.Must(t, err)
+	held, _ := addNight(t, s, 1, 1, nil)
+	testenv.Must(t, os.WriteFile(filepath.Join(s.Dir, holdPrefix(held)+"X"), []byte(`{"loss":`), 0o600))
+	_, saved := addNight(t, s, 2, 1, nil)
+	if pruned, err := (&Retention{Keep: 1}).PruneAfter(t.Context(), noCluster(), s, saved); err != nil || len(pruned.Gone) > 0 {
+		t.Errorf("pruned %v, %v", pruned.Gone, err)
 	}
 }
 
@@ -108,7 +134,8 @@ func TestS3Locked(t *testing.T) {
 	on := minio.LegalHoldEnabled
 	testenv.Must(t, client.PutObjectLegalHold(ctx, "locked", held+dataExt+ageExt, minio.PutObjectLegalHoldOptions{Status: &on}))
 	_, saved := addNight(t, s, 3, 1, nil)
-	gone, err := (&Retention{Keep: 1}).PruneAfter(ctx, noCluster(), s, saved)
+	pruned, err := (&Retention{Keep: 1}).PruneAfter(ctx, noCluster(), s, saved)
+	gone := pruned.Gone
 	if !errors.Is(err, ErrLocked) || !strings.Contains(err.Error(), "legal hold") || len(gone) != 1 || gone[0].Name != free {
 		t.Errorf("pruned %v, %v", gone, err)
 	}

@@ -118,6 +118,11 @@ func (s *Save) addSetups(ctx context.Context, e *lab.Env, b *Backup) error {
 
 // addTo stores the backup, and says what it lacks.
 func (b *Backup) addTo(ctx context.Context, e *lab.Env, store Store, parts []part) (string, error) {
+	if i := slices.IndexFunc(parts, func(p part) bool { return p.ext == dataExt }); i >= 0 {
+		if err := b.addSample(e, parts[i].file, Packing{}); err != nil {
+			return "", err
+		}
+	}
 	name, err := store.add(ctx, b, parts...)
 	if err != nil {
 		return "", err

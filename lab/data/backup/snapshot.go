@@ -21,7 +21,7 @@ type Snapshot struct {
 	Revision  int64            `json:"revision"`
 	Compacted int64            `json:"compacted,omitempty"` // up to which it is compacted
 	Keys      int64            `json:"keys"`
-	Prefixes  map[string]int64 `json:"prefixes"` // keys by etcd.Keys.Prefixes
+	Prefixes  map[string]int64 `json:"prefixes"` // keys by etcd.Keys.Prefixes; empty if the file is encrypted
 	Leases    int64            `json:"leases,omitempty"`
 	Storage   string           `json:"storage,omitempty"`
 	// NoChecksum: the file has none, so its values could not be verified. A snapshot has one, a
@@ -117,6 +117,9 @@ func (s *Snapshot) same(name string, now *Snapshot) error {
 		if c.want != c.got {
 			return &lab.Failure{What: fmt.Sprintf("snapshot %s is not the one in its index: %s", name, c.what), Want: fmt.Sprint(c.want), Got: fmt.Sprint(c.got)}
 		}
+	}
+	if len(s.Prefixes) == 0 {
+		return nil
 	}
 	return sameCounts("snapshot "+name+": its index", s.Prefixes, now.Prefixes)
 }

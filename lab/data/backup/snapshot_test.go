@@ -247,14 +247,15 @@ func TestSnapshot(t *testing.T) {
 		if err := errors.Join(os.Remove(second.File), os.WriteFile(second.File, good[:5000], 0o400)); err != nil {
 			t.Fatal(err)
 		}
-		stay, gone, err := (&backup.Prune{Kind: backup.OfData, Retention: backup.Retention{Keep: 1}}).Do(ctx, e, true)
-		if err != nil || len(stay) != 2 || len(gone) != 0 {
-			t.Errorf("the last good one would go: %v, %v, %v", stay, gone, err)
+		pruned, err := (&backup.Prune{Kind: backup.OfData, Retention: backup.Retention{Keep: 1}}).Do(ctx, e, true)
+		if err != nil || len(pruned.Kept) != 2 || len(pruned.Gone) != 0 {
+			t.Errorf("the last good one would go: %v, %v", pruned, err)
 		}
 		if err := errors.Join(os.Remove(found.File), os.WriteFile(found.File, good[:6000], 0o400)); err != nil {
 			t.Fatal(err)
 		}
-		if _, _, err := (&backup.Prune{Kind: backup.OfData, Retention: backup.Retention{Keep: 1}}).Do(ctx, e, false); err == nil || !strings.Contains(err.Error(), "no snapshot is valid") {
+		_, err = (&backup.Prune{Kind: backup.OfData, Keep: 1}).Do(ctx, e, false)
+		if err == nil || !strings.Contains(err.Error(), "no snapshot is valid") {
 			t.Errorf("pruned without a good one: %v", err)
 		}
 		if all, err := kept.List(ctx, backup.OfData); err != nil || len(all) != 2 {
@@ -289,6 +290,8 @@ func testPacked(t *testing.T, ctx context.Context, e *lab.Env) {
 		}
 		return found
 	}
+	_, err := labtest.Connect(t, e.Cluster).Put(ctx, "customers/acme", "gold")
+	testenv.Must(t, err)
 	small := save(backup.SaveSnapshot{Compress: true})
 	if err := small.Verify(ctx, ""); err != nil || !strings.HasSuffix(small.File, ".db.zst") {
 		t.Errorf("%s: %v", small.File, err)
@@ -296,6 +299,11 @@ func testPacked(t *testing.T, ctx context.Context, e *lab.Env) {
 	secret := save(backup.SaveSnapshot{Label: "secret", Compress: true, Recipients: []string{to}})
 	if !strings.HasSuffix(secret.File, ".db.zst.age") || strings.Contains(string(testenv.ReadFile(t, secret.File)), "Ambolo") {
 		t.Errorf("%s is not encrypted", secret.File)
+	}
+	const prefix = "customers/"
+	showsPrefix := func(e backup.Entry) bool { return strings.Contains(string(testenv.ReadFile(t, e.Index())), prefix) }
+	if !showsPrefix(small) || showsPrefix(secret) {
+		t.Errorf("expected %s in the index of the plain snapshot, and only there", prefix)
 	}
 	if _, err := (&backup.Verify{Snapshot: "secret", Store: dir, Identity: mine, Boot: true}).Do(ctx, e); err != nil {
 		t.Error(err)
@@ -337,7 +345,7 @@ func testPacked(t *testing.T, ctx context.Context, e *lab.Env) {
 			refused(t, entry.Verify(ctx, mine), "unpacked")
 		}
 	}
-	if _, _, err := (&backup.Prune{Kind: backup.OfData, Store: dir, Keep: 1, Identity: mine}).Do(ctx, e, false); err == nil {
+	if pruned, _ := (&backup.Prune{Kind: backup.OfData, Store: dir, Keep: 1, Identity: mine}).Do(ctx, e, false); len(pruned.Gone) > 0 {
 		t.Error("pruned without a good one")
 	}
 	if files, err := os.ReadDir(dir); err != nil || len(files) != 4 {

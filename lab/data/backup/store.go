@@ -66,8 +66,10 @@ type Entry struct {
 	File    string  // of its data: the path on this machine, or the name in a store elsewhere; empty without data
 	Backup  *Backup // nil when the index cannot be used
 	Problem error   // why the backup cannot be used
+	Hold    *Hold   // nil unless pruning has found a large loss of keys after it
 
-	store Store
+	store     Store
+	holdFiles []string
 }
 
 // Ends of file names.
@@ -108,11 +110,16 @@ func (s Store) List(ctx context.Context, kind Kind) ([]Entry, error) {
 	var out []Entry
 	slices.Sort(names) // the order of time
 	for _, name := range slices.Compact(names) {
-		if e := s.entry(ctx, name, files); e.Backup == nil || kind == "" || e.Backup.Kind() == kind {
+		if e := s.entry(ctx, name, files); e.isOfKind(kind) {
 			out = append(out, e)
 		}
 	}
 	return out, ctx.Err()
+}
+
+// isOfKind is also true if the kind is empty, or if there is no index to tell it.
+func (e Entry) isOfKind(kind Kind) bool {
+	return e.Backup == nil || kind == "" || e.Backup.Kind() == kind
 }
 
 // unpackedName is the name of a file without what Packing put behind it.
@@ -128,6 +135,7 @@ func (s Store) entry(ctx context.Context, name string, files []string) Entry {
 			e.File = s.place(f)
 		}
 	}
+	e.readHold(ctx, files)
 	r, err := s.get(ctx, name+indexExt)
 	if errors.Is(err, fs.ErrNotExist) {
 		err = lab.Failf("%s has data but no index", name)
@@ -150,10 +158,7 @@ func (s Store) entry(ctx context.Context, name string, files []string) Entry {
 // partExt is the end of the name of a snapshot that etcdctl has not finished.
 const partExt = ".part"
 
-// Latest is the word for the last backup of a store.
-const Latest = "latest"
-
-// Find finds a backup by its name, by its label, or the last one by the word latest. An
+// Find finds a backup by its name, by its label, or by the word [Latest]. An
 // empty kind stands for any kind; the data of a backup can be used as a snapshot.
 //
 // If several snapshots have the label, Find returns the one with the newest data. If several backups
@@ -164,22 +169,25 @@ func (s Store) Find(ctx context.Context, kind Kind, ref string) (Entry, error) {
 	if err != nil {
 		return Entry{}, err
 	}
+	if ref == Latest && len(all) > 0 {
+		return s.findLatest(all, kind)
+	}
 	var similar []string
 	several := false
 	for _, k := range []Kind{kind, OfHosts} {
 		var found []Entry
 		for _, e := range all {
 			switch label := e.label(); {
-			case e.Backup != nil && k != "" && e.Backup.Kind() != k:
-			case ref != "" && (ref == Latest || e.Name == ref || label == ref):
+			case !e.isOfKind(k):
+			case ref != "" && (e.Name == ref || label == ref):
 				found = append(found, e)
 			case ref != "" && (strings.HasPrefix(e.Name, ref) || strings.HasPrefix(label, ref)):
 				similar = append(similar, e.Name)
 			}
 		}
 		switch {
-		case len(found) == 1, len(found) > 0 && ref == Latest:
-			return found[len(found)-1], nil
+		case len(found) == 1:
+			return found[0], nil
 		case len(found) > 0 && kind == OfData:
 			return chooseAmongLabelled(found), nil
 		}
@@ -294,7 +302,7 @@ func (s Store) removeEntry(ctx context.Context, e Entry) error {
 	if err := s.remove(ctx, e.Name+indexExt); err != nil {
 		return err
 	}
-	var errs []error
+	errs := []error{s.removeHoldFiles(ctx, e)}
 	for _, f := range e.parts() {
 		errs = append(errs, s.remove(ctx, f))
 	}

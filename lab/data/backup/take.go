@@ -36,7 +36,7 @@ type SaveSnapshot struct {
 	Timeout  time.Duration `doc:"timeout for the transfer (default: based on the database size)"`
 
 	Compress   bool     `doc:"compress it (zstd)"`
-	Recipients []string `doc:"encrypt it (age) for these public keys; its index stays readable"`
+	Recipients []string `doc:"encrypt it (age) for these public keys; its index stays readable, and has no key names"`
 
 	before string // the operation before which etcdrill saves it
 }
@@ -83,13 +83,19 @@ func (s *SaveSnapshot) Do(ctx context.Context, e *lab.Env) (name string, b *Back
 	if err != nil {
 		return "", nil, err
 	}
-	defer remove(file)
+	defer func() { _ = remove(file) }() // the next save deletes what is left
+	if err := b.addSample(e, file, s.packing()); err != nil {
+		return "", nil, err
+	}
+	if len(s.Recipients) > 0 {
+		clear(b.Data.Prefixes) // they are parts of key names, and the index is not encrypted
+	}
 	data := part{dataExt + s.packing().Ext(), file}
 	if s.packing().Ext() != "" {
 		if data.file, err = s.packing().pack(file, store.scratch()); err != nil {
 			return "", nil, err
 		}
-		defer remove(data.file)
+		defer func() { _ = remove(data.file) }()
 	}
 	if name, err = store.add(ctx, b, data); err != nil {
 		return "", nil, err

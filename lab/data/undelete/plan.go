@@ -43,6 +43,24 @@ type Plan struct {
 	reservations map[string][]kube.Allocation // by the key of the bitmap that gets them
 }
 
+func newPlan(ctx context.Context, e *lab.Env, command string, encryption controlplane.Keys) (*Plan, error) {
+	values, err := newSpool()
+	if err != nil {
+		return nil, err
+	}
+	return &Plan{name: command, encryption: encryption, values: values, cluster: etcd.ClusterID(e.Look(ctx)),
+		allocations: map[string][]kube.Allocation{}, reservations: map[string][]kube.Allocation{},
+		Keys: []Key{}, LeftOut: []Key{}, Restart: []string{}}, nil
+}
+
+// finish asks the cluster what the judge can't know from the history.
+func (p *Plan) finish(ctx context.Context, e *lab.Env) error {
+	if err := p.checkQuota(ctx, e); err != nil {
+		return err
+	}
+	return p.planReservations(ctx, e)
+}
+
 // Change is what a plan does to a key.
 type Change string
 
@@ -84,6 +102,29 @@ func (p *Plan) IsComplete() bool {
 	return !p.Inexact && !p.CutOff && !slices.ContainsFunc(p.LeftOut, func(k Key) bool { return !k.Expected })
 }
 
+// LeftOutGroup has the keys that are left out for one reason.
+type LeftOutGroup struct {
+	Why      string
+	Names    []string
+	IsNormal bool // the plan has left them out, and nothing is missing because of that
+}
+
+// GroupLeftOut groups the keys that are left out by their reasons.
+func (p *Plan) GroupLeftOut() (groups []LeftOutGroup) {
+	index := map[string]int{}
+	for _, k := range p.LeftOut {
+		i, exists := index[k.Why]
+		if !exists {
+			i = len(groups)
+			index[k.Why] = i
+			groups = append(groups, LeftOutGroup{Why: k.Why, IsNormal: true})
+		}
+		groups[i].Names = append(groups[i].Names, k.String())
+		groups[i].IsNormal = groups[i].IsNormal && k.Expected && k.Revision == 0
+	}
+	return groups
+}
+
 // Plan describes it for the gate. The history isn't read again for the second look:
 // each write has its own condition.
 func (p *Plan) Plan(ctx context.Context, e *lab.Env) (gate.Plan, error) {
@@ -121,9 +162,6 @@ func (p *Plan) Plan(ctx context.Context, e *lab.Env) (gate.Plan, error) {
 
 // Close deletes the values.
 func (p *Plan) Close() error {
-	if p.values == nil {
-		return nil
-	}
 	return p.values.file.Close()
 }
 
@@ -132,6 +170,9 @@ func (p *Plan) Apply(ctx context.Context, permit gate.Permit) (err error) {
 	e := permit.Env()
 	if len(p.Keys) == 0 {
 		return nil
+	}
+	if err := p.checkQuota(ctx, e); err != nil { // clients may have written since the plan
+		return err
 	}
 	if p.Snapshot, err = backup.SaveKeysBefore(ctx, e, p.name); err != nil {
 		return err
@@ -148,6 +189,7 @@ func (p *Plan) Apply(ctx context.Context, permit gate.Permit) (err error) {
 	if err := p.reserve(ctx, e, cli); err != nil {
 		return fmt.Errorf("no key was written, because cluster IPs and node ports can't be reserved: %w. Run the command again", err)
 	}
+	e.BeginReplacement(e.Owner)
 	if err := p.writeAll(ctx, e, cli); err != nil {
 		return fmt.Errorf("only some keys were written: %w. Run the command again", err)
 	}

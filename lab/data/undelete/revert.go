@@ -75,13 +75,16 @@ func (s *search) fillRevert(p *Plan, e *lab.Env) error {
 	}
 	p.name = "revert"
 	p.To = s.window.To
-	s.settled = true
 
-	selected, err := s.listSelected()
-	if err != nil {
+	selected := s.listSelected()
+	if err := s.checkSelected(selected); err != nil {
 		return err
 	}
+	return s.planRevert(p, e, selected)
+}
 
+func (s *search) planRevert(p *Plan, e *lab.Env, selected []*generation) error {
+	s.settled = true
 	s.chooseDeletedSince(selected)
 	j := s.newJudge(p)
 	for _, now := range selected {
@@ -98,24 +101,29 @@ func (s *search) fillRevert(p *Plan, e *lab.Env) error {
 }
 
 // listSelected returns the last generation of each key that the request names.
-func (s *search) listSelected() (selected []*generation, _ error) {
-	var names []string
+func (s *search) listSelected() (selected []*generation) {
 	for _, key := range slices.Sorted(maps.Keys(s.current)) {
 		if g := s.current[key]; s.selects(key, g.object) {
 			selected = append(selected, g)
-			names = append(names, key)
 		}
 	}
+	return selected
+}
 
+func (s *search) checkSelected(selected []*generation) error {
 	switch {
 	case len(selected) == 0 && s.Object != "":
-		return nil, lab.Failf("nothing in the history matches %s as a key or an object. For several keys, use `prefix`", lab.ShowKey(s.Object))
+		return lab.Failf("nothing in the history matches %s as a key or an object. For several keys, use `prefix`", lab.ShowKey(s.Object))
 	case len(selected) == 0:
-		return nil, lab.Failf("nothing in the history matches %s", lab.ShowKey(cmp.Or(s.Namespace, s.Prefix, "any key")))
+		return lab.Failf("nothing in the history matches %s", lab.ShowKey(cmp.Or(s.Namespace, s.Prefix, "any key")))
 	case s.Object != "" && len(selected) > 1:
-		return nil, lab.Failf("%s matches several objects: %s. Name the namespace", s.Object, lab.JoinFirst(names, 5))
+		var names []string
+		for _, g := range selected {
+			names = append(names, g.key)
+		}
+		return lab.Failf("%s matches several objects: %s. Name the namespace", s.Object, lab.JoinFirst(names, 5))
 	}
-	return selected, nil
+	return nil
 }
 
 // findThen returns a key as it was at the moment, or nil if it did not exist. g is its last generation.
@@ -177,7 +185,7 @@ func (s *search) chooseDeletedSince(selected []*generation) {
 func (j *judge) planExisting(now *generation) {
 	p := j.plan
 	stored := j.copy.Now.Keys[now.key]
-	if stored.Revision <= p.To || now.value == nil {
+	if stored.Revision <= j.window.To || now.value == nil {
 		return
 	}
 	j.describe(now)

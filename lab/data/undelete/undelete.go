@@ -1,8 +1,9 @@
 // Package undelete brings deleted keys and Kubernetes objects back into a running cluster.
 //
 // It reads copies of the cluster's history, and divides that of each key into generations: from a creation to a deletion.
-// A Request chooses the generations that one accident has ended. A Revert chooses the values of one moment. The judge then
-// leaves out what Kubernetes would make anew or delete again, and orders the rest. That is the Plan.
+// A Request chooses the generations that one accident has ended. A Revert chooses the values of one moment, and a
+// RestorePrefix those of a snapshot. The judge then leaves out what Kubernetes would make anew or delete again, and
+// orders the rest. That is the Plan, which is refused if it doesn't fit into the quota.
 // Objects are written as an API server would write them (objects.go), and Services get their addresses reserved (allocations.go).
 //
 // Applying a plan writes each key only if it is as the plan has seen it, so it can be repeated after any error.
@@ -20,7 +21,6 @@ import (
 	"github.com/etcdrill/etcdrill/lab/cluster/operation"
 	"github.com/etcdrill/etcdrill/lab/data/backup"
 	"github.com/etcdrill/etcdrill/lab/data/history"
-	"github.com/etcdrill/etcdrill/lab/etcd"
 	"github.com/etcdrill/etcdrill/lab/etcd/datadir"
 	"github.com/etcdrill/etcdrill/lab/kube"
 )
@@ -97,18 +97,16 @@ func (r *Request) plan(ctx context.Context, e *lab.Env, revert *Revert) (_ *Plan
 		return nil, err
 	}
 
-	p := &Plan{name: "undelete", encryption: c.Keys,
-		allocations: map[string][]kube.Allocation{}, reservations: map[string][]kube.Allocation{},
-		Keys: []Key{}, LeftOut: []Key{}, Restart: []string{}, cluster: etcd.ClusterID(e.Look(ctx))}
+	p, err := newPlan(ctx, e, "undelete", c.Keys)
+	if err != nil {
+		return nil, errors.Join(err, c.Close())
+	}
 	defer func() {
 		if err = errors.Join(err, c.Close()); err != nil {
 			err = errors.Join(err, p.Close())
 		}
 	}()
 
-	if p.values, err = newSpool(); err != nil {
-		return nil, err
-	}
 	var s *search
 	read := func(from history.Source) (err error) {
 		s = &search{Request: r, revert: revert, copy: c, values: p.values, window: w, selects: r.selector(), current: map[string]*generation{}}
@@ -138,7 +136,7 @@ func (r *Request) plan(ctx context.Context, e *lab.Env, revert *Revert) (_ *Plan
 	if err != nil {
 		return p, err
 	}
-	return p, p.planReservations(ctx, e)
+	return p, p.finish(ctx, e)
 }
 
 // isEarlyEnough tells whether a snapshot is from before the accident that the request may mean.

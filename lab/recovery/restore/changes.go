@@ -17,25 +17,28 @@ import (
 const mostCompared = 256 << 20
 
 // findChanges lists what a restore changes in a cluster that serves: first how many keys or objects
-// of each kind, then single ones.
+// of each kind, then single ones, then users and roles.
 func (r *Restore) findChanges(ctx context.Context, e *lab.Env, then *datadir.Database) ([]string, error) {
 	for _, s := range e.Look(ctx) {
 		if s.DBSize > mostCompared {
 			return r.adviseDiff("the database is too large to list the keys that change"), nil
 		}
 	}
-	now, _, err := backup.ReadKeys(ctx, e, backup.Verify{Snapshot: backup.Live})
+	now, err := backup.ReadLive(ctx, e)
 	if err != nil {
 		return nil, err
 	}
-	if len(then.Keys) > len(now)+mostBroughtBack {
-		return r.adviseDiff(summarizeChanges(now, then.Keys)...), nil
+	access := backup.DiffAccess(now, then)
+	lines := slices.Clone(access[:min(len(access), mostListed)])
+	if len(then.Keys) > len(now.Keys)+mostBroughtBack {
+		return r.adviseDiff(append(summarizeChanges(now.Keys, then.Keys), lines...)...), nil
 	}
-	changes := backup.DiffKeys(now, then.Keys)
-	if len(changes) > mostListed {
-		return r.adviseDiff(DescribeChanges(changes)...), nil
+	changes := backup.DiffKeys(now.Keys, then.Keys)
+	lines = append(DescribeChanges(changes), lines...)
+	if max(len(changes), len(access)) > mostListed {
+		return r.adviseDiff(lines...), nil
 	}
-	return DescribeChanges(changes), nil
+	return lines, nil
 }
 
 // mostListed is how many single changes a plan shows.

@@ -1,6 +1,7 @@
 package action
 
 import (
+	"cmp"
 	"context"
 	"path/filepath"
 
@@ -31,7 +32,7 @@ func (a *BackupSave) Do(ctx context.Context, e *lab.Env) error {
 
 // BackupExport writes a backup into one archive.
 type BackupExport struct {
-	Backup string `doc:"backup name, a label that is unique to one backup, or latest (default: the last one that you saved)"`
+	Backup string `doc:"backup name, a label that is unique to one backup, or latest (default: latest)"`
 	Store  string `doc:"store: DIRECTORY, ssh://HOST/PATH or s3://BUCKET/PREFIX?endpoint=URL (default: the lab's store)"`
 	File   string `need:"yes" below:"yes" doc:"archive file to create under the lab's directory"`
 
@@ -53,11 +54,7 @@ func (a *BackupExport) Valid() error {
 func (*BackupExport) Doc() string { return "Export a backup to an archive" }
 
 func (a *BackupExport) Do(ctx context.Context, e *lab.Env) error {
-	name, err := backup.NameOrDefault(ctx, e, a.Store, backup.OfHosts, a.Backup)
-	if err != nil {
-		return err
-	}
-	_, found, err := backup.FindOfHosts(ctx, e, a.Store, name)
+	_, found, err := backup.FindOfHosts(ctx, e, a.Store, cmp.Or(a.Backup, backup.Latest))
 	if err != nil {
 		return err
 	}
@@ -100,11 +97,15 @@ func (a *SnapshotPrune) Do(ctx context.Context, e *lab.Env) error {
 
 func prune(ctx context.Context, e *lab.Env, p backup.Prune, kind backup.Kind) error {
 	p.Kind = kind
-	stay, gone, err := p.Do(ctx, e, false)
-	if err == nil {
-		e.Note("", "%d %ss deleted, %d kept", len(gone), kind, len(stay))
+	pruned, err := p.Do(ctx, e, false)
+	if err != nil {
+		return err
 	}
-	return err
+	for _, note := range pruned.Notes {
+		e.Note("", "%s", note)
+	}
+	e.Note("", "%d %ss deleted, %d kept", len(pruned.Gone), kind, len(pruned.Kept))
+	return nil
 }
 
 // BackupDelete deletes one backup.

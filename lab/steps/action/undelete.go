@@ -19,7 +19,6 @@ func (a *Undelete) Do(ctx context.Context, e *lab.Env) error {
 	if err != nil {
 		return err
 	}
-	e.BeginReplacement(e.Owner)
 	if err = errors.Join(gate.PassUnasked(ctx, e, plan), plan.Close()); err == nil {
 		e.EndReplacement(e.Owner)
 	}

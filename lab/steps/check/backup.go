@@ -70,20 +70,11 @@ func (s *Backup) Holds(ctx context.Context, e *lab.Env) error {
 	if !given {
 		return nil
 	}
-	differences, err := s.listDifferences(ctx, e, found.Name)
+	d, err := backup.Diff{Kind: backup.OfHosts, Store: s.Store}.ToRestore(ctx, e, found.Name)
 	if err != nil {
 		return err
 	}
-	return sameAsLive("backup "+found.Name, differences, want)
-}
-
-func (s *Backup) listDifferences(ctx context.Context, e *lab.Env, name string) ([]string, error) {
-	diff := backup.Diff{Kind: backup.OfHosts, Store: s.Store}
-	d, err := diff.ToRestore(ctx, e, name)
-	if lines := d.Lines(); err != nil || len(lines) > 0 {
-		return lines, err
-	}
-	return diff.BesideKeys(ctx, e, name)
+	return sameAsLive("backup "+found.Name, d.Lines(), want)
 }
 
 // countStored opens a store, and counts what there is of a kind unless want is

@@ -13,7 +13,7 @@ import (
 type Snapshot struct {
 	lab.Zeros
 	Snapshot string `zero:"no" input:"snapshot" doc:"snapshot name or label, latest, or a file path; it must be valid"`
-	Live     string `oneof:"true false" zero:"no" doc:"whether it matches the cluster's current keys and values: true or false"`
+	Live     string `oneof:"true false" zero:"no" doc:"whether it matches the cluster's current keys, users and roles: true or false"`
 	Store    string `doc:"store: DIRECTORY, ssh://HOST/PATH or s3://BUCKET/PREFIX?endpoint=URL (default: the lab's store)"`
 	Stored   int    `default:"-1" doc:"number of snapshots in the store"`
 	Identity string `input:"path" doc:"file with age secret keys, for an encrypted snapshot"`

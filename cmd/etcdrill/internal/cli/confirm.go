@@ -34,7 +34,7 @@ func (a *App) askYes(question string) bool {
 	return err == nil && strings.HasPrefix(strings.ToLower(answer), "y")
 }
 
-// AskAboutPrefix is backup.RestorePrefix.Ask.
+// AskAboutPrefix is undelete.RestorePrefix.Ask.
 func (a *App) AskAboutPrefix(question string) error {
 	return a.Consent(question, "--yes", false)
 }

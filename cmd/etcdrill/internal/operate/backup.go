@@ -33,7 +33,7 @@ and certificates of one moment.
 
 ` + storeHelp + `
 A backup is named by its whole name, by a label that it alone has, or as
-"latest".`,
+"latest", which is the last one that you saved.`,
 		Args: cobra.NoArgs,
 		RunE: func(c *cobra.Command, _ []string) error { return c.Help() },
 	}
@@ -126,6 +126,7 @@ type storedEntry struct {
 	File    string         `json:"file,omitempty"`
 	Problem string         `json:"problem,omitempty"`
 	Backup  *backup.Backup `json:"backup,omitempty"`
+	Hold    *backup.Hold   `json:"hold,omitempty"`
 }
 
 func (a commands) storedList(kind backup.Kind) *cobra.Command {
@@ -136,7 +137,7 @@ func (a commands) storedList(kind backup.Kind) *cobra.Command {
 		}
 		out := []storedEntry{}
 		for _, e := range all {
-			l := storedEntry{Name: e.Name, File: e.File, Backup: e.Backup}
+			l := storedEntry{Name: e.Name, File: e.File, Backup: e.Backup, Hold: e.Hold}
 			if e.Problem != nil {
 				l.Problem = e.Problem.Error()
 			}
@@ -169,6 +170,9 @@ func columns(e backup.Entry) []any {
 		note(!b.Served, "the cluster did not serve")
 	}
 	note(e.IsAutomatic(), "saved before "+b.Before)
+	if e.Hold != nil {
+		notes = append(notes, e.Hold.String())
+	}
 	if b.Data == nil {
 		return []any{e.Name, "-", "-", "-", "-", strings.Join(append(notes, "no data that could be restored"), "; ")}
 	}
@@ -201,8 +205,9 @@ func (a commands) storedDiff(kind backup.Kind) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "diff BEFORE AFTER",
 		Short: fmt.Sprintf("Compare two %ss, or one with the cluster", kind),
-		Long: fmt.Sprintf(`diff prints what was added (+), changed (~) and is gone (-) from one %s to another.
-The word live stands for the cluster as it is now.%s`, kind, map[backup.Kind]string{backup.OfData: " Files need no lab."}[kind]),
+		Long: fmt.Sprintf(`diff prints what was added (+), changed (~) and is gone (-) from one %s to another: keys, users, roles, and
+whether a key has a lease. The word live stands for the cluster as it is now.%s`,
+			kind, map[backup.Kind]string{backup.OfData: " Files need no lab."}[kind]),
 		Args: cobra.ExactArgs(2),
 	}
 	name := cli.LabFlag(cmd)
@@ -236,6 +241,9 @@ The word live stands for the cluster as it is now.%s`, kind, map[backup.Kind]str
 			}
 			if kind == backup.OfHosts {
 				fmt.Fprintf(a.Err, "members: %d changes; configuration: %d changes\n", len(out.Members), len(out.Configuration))
+			}
+			if len(out.Access) > 0 {
+				fmt.Fprintf(a.Err, "users, roles and leases: %s\n", lab.Counted(len(out.Access), "change"))
 			}
 			for _, file := range out.NoChecksum {
 				fmt.Fprintf(a.Err, "%s has no checksum: a damaged value looks like a change, and the last writes of its member may be missing\n", filepath.Clean(file))
@@ -317,6 +325,8 @@ func (a commands) storedDelete(kind backup.Kind) *cobra.Command {
 func (a commands) storedPrune(kind backup.Kind) *cobra.Command {
 	p := &backup.Prune{Kind: kind}
 	cmd := &cobra.Command{Use: "prune", Short: fmt.Sprintf("Delete old %ss, never the last sound one", kind), Args: cobra.NoArgs}
+	cmd.Long = fmt.Sprintf(`prune applies its rule to each cluster in the store separately, and always keeps a cluster's newest valid %s.
+The last one before a large loss of keys is held for 30 more days.`, kind)
 	name := cli.LabFlag(cmd)
 	dry := cmd.Flags().Bool("dry-run", false, "print what would be deleted, and delete nothing")
 	cli.FieldFlags(cmd, p)
@@ -328,19 +338,26 @@ func (a commands) storedPrune(kind backup.Kind) *cobra.Command {
 		if err != nil {
 			return err
 		}
-		stay, gone, err := p.Do(cmd.Context(), e, *dry)
+		pruned, err := p.Do(cmd.Context(), e, *dry)
 		if err != nil {
 			return cli.Judged("prune", err)
 		}
+		for _, note := range pruned.Notes {
+			a.Say("%s", note)
+		}
 		names := []string{}
-		for _, e := range gone {
+		for _, e := range pruned.Gone {
 			names = append(names, e.Name)
 		}
 		return a.Print(names, func() {
 			for _, n := range names {
 				fmt.Fprintln(a.Out, n)
 			}
-			fmt.Fprintf(a.Err, "%d %s, %d stay\n", len(gone), map[bool]string{true: "would go", false: "are gone"}[*dry], len(stay))
+			fate := "are gone"
+			if *dry {
+				fate = "would go"
+			}
+			fmt.Fprintf(a.Err, "%d %s, %d stay\n", len(pruned.Gone), fate, len(pruned.Kept))
 		})
 	}
 	return cmd

@@ -10,20 +10,25 @@ import (
 
 	"github.com/etcdrill/etcdrill/cmd/etcdrill/internal/cli"
 	"github.com/etcdrill/etcdrill/lab"
+	"github.com/etcdrill/etcdrill/lab/base/exit"
 	"github.com/etcdrill/etcdrill/lab/data/backup"
+	"github.com/etcdrill/etcdrill/lab/data/undelete"
 )
 
 func (a commands) restorePrefix() *cobra.Command {
-	r := &backup.RestorePrefix{Ask: a.AskAboutPrefix}
+	r := &undelete.RestorePrefix{Ask: a.AskAboutPrefix}
 	cmd := &cobra.Command{
 		Use:   "restore-prefix",
 		Short: "Restore the keys under a prefix, without downtime",
 		Long: `restore-prefix writes the keys under a prefix as the snapshot has them, and deletes
 those that it doesn't have. Nothing else is changed. A snapshot with the label
-` + backup.Before + ` is saved first: restore the prefix from that to go back.
+` + undelete.BeforePrefix + ` is saved first: restore the prefix from that to go back.
 
 End the prefix with a slash: /shop also matches /shop2, and restore-prefix asks
-before it changes such neighbours.`,
+before it changes such neighbours.
+
+It treats locks, leases and Kubernetes objects as revert does, and lists what it
+leaves out. The exit code is 4 if such a key won't return by itself.`,
 		Args: cobra.NoArgs,
 	}
 	name := cli.LabFlag(cmd)
@@ -35,25 +40,36 @@ before it changes such neighbours.`,
 			return err
 		}
 		changes, err := a.changePrefix(cmd.Context(), *name, r, *dry)
-		if err != nil {
+		incomplete, isIncomplete := errors.AsType[*lab.InconclusiveError](err)
+		if err != nil && !isIncomplete {
 			return err
 		}
-		return a.Print(changes, func() {
+		err = a.Print(changes, func() {
 			for _, c := range changes {
 				fmt.Fprintln(a.Out, c)
 			}
 			fmt.Fprintf(a.Err, "%s: %s\n", map[bool]string{true: "would change", false: "changed"}[*dry], lab.Counted(len(changes), "key"))
 		})
+		if err == nil && isIncomplete {
+			return &exit.Error{Code: exit.Unknown, Text: "restore-prefix: " + incomplete.What}
+		}
+		return err
 	}
 	return cmd
 }
 
-func (a commands) changePrefix(ctx context.Context, labName string, r *backup.RestorePrefix, dry bool) ([]backup.Change, error) {
+func (a commands) changePrefix(ctx context.Context, labName string, r *undelete.RestorePrefix, dry bool) ([]backup.Change, error) {
 	const name = "restore-prefix"
 	if !dry {
-		change := &backup.PrefixChange{RestorePrefix: *r}
+		change := &undelete.PrefixChange{RestorePrefix: *r}
 		err := a.Pass(ctx, cli.Request{Name: name, Lab: labName, Change: change, OnAdopted: cli.YesAtTerminal})
-		return change.Changes, cmp.Or(err, change.Close())
+		if err := cmp.Or(err, change.Close()); err != nil {
+			return nil, err
+		}
+		for _, line := range change.ListRemarks() {
+			fmt.Fprintln(a.Err, line)
+		}
+		return change.Outcome()
 	}
 
 	e, done, err := a.LabEnv(ctx, labName)
@@ -61,5 +77,9 @@ func (a commands) changePrefix(ctx context.Context, labName string, r *backup.Re
 		return nil, err
 	}
 	changes, err := r.Do(ctx, e, true)
-	return changes, cli.Judged(name, errors.Join(err, done()))
+	err = errors.Join(err, done())
+	if lab.VerdictOf(err) == lab.Inconclusive {
+		return changes, err
+	}
+	return changes, cli.Judged(name, err)
 }

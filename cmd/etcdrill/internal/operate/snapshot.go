@@ -22,7 +22,7 @@ func (a commands) snapshot() *cobra.Command {
 
 ` + storeHelp + `
 A snapshot is named by name, by label, as "latest", or by the path of a file,
-with a slash in it.`,
+with a slash in it. "latest" is the last one that you saved.`,
 		Args: cobra.NoArgs,
 		RunE: func(c *cobra.Command, _ []string) error { return c.Help() },
 	}
@@ -41,7 +41,8 @@ func (a commands) snapshotSave() *cobra.Command {
 		Long: `Save a snapshot, verify it and print its name.
 
 With --keep, --hourly, --daily or --weekly, older snapshots of the same cluster and with the same label are pruned
-afterwards. That needs no secret key, and happens only if the new one is verified and stored.`,
+afterwards. That needs no secret key, and happens only if the new one is verified and stored. The last snapshot before
+a large loss of keys is held for 30 more days.`,
 		Args: cobra.NoArgs,
 	}
 	name := cli.LabFlag(cmd)
@@ -93,9 +94,12 @@ func (a commands) pruneAfter(ctx context.Context, e *lab.Env, ref string, keep *
 	if err != nil {
 		return nil, err
 	}
-	gone, err := keep.PruneAfter(ctx, e, store, saved)
+	pruned, err := keep.PruneAfter(ctx, e, store, saved)
+	for _, note := range pruned.Notes {
+		a.Say("%s", note)
+	}
 	names := []string{}
-	for _, old := range gone {
+	for _, old := range pruned.Gone {
 		a.Say("pruned %s", old.Name)
 		names = append(names, old.Name)
 	}

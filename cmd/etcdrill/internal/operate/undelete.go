@@ -191,20 +191,12 @@ func (a commands) printUndelete(cmd *cobra.Command, out io.Writer, p *undelete.P
 	if most > 0 && len(p.Keys) > most {
 		fmt.Fprintf(out, "  and %s more; --dry-run lists all\n", lab.FormatCount(len(p.Keys)-most))
 	}
-	var reasons []string
-	names := map[string][]string{}
-	for _, k := range p.LeftOut {
-		if most == 0 && k.Expected && k.Revision == 0 { // the plan has said so
+	for _, group := range p.GroupLeftOut() {
+		if most == 0 && group.IsNormal { // the plan has said so
 			continue
 		}
-		if names[k.Why] == nil {
-			reasons = append(reasons, k.Why)
-		}
-		names[k.Why] = append(names[k.Why], k.String())
-	}
-	for _, why := range reasons {
-		paragraph(0, "Left out (%s): %s", lab.FormatCount(len(names[why])), why)
-		fmt.Fprintf(out, "  %s\n", strings.ReplaceAll(lab.JoinFirst(names[why], 3), ", ", "\n  "))
+		paragraph(0, "Left out (%s): %s", lab.FormatCount(len(group.Names)), group.Why)
+		fmt.Fprintf(out, "  %s\n", strings.ReplaceAll(lab.JoinFirst(group.Names, 3), ", ", "\n  "))
 	}
 	if p.Snapshot != "" {
 		paragraph(0, "%s", summarizePlan(p, verb))

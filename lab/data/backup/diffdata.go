@@ -18,33 +18,30 @@ import (
 	"github.com/etcdrill/etcdrill/lab/etcd/datadir"
 )
 
-// BesideKeys compares what a database has beside keys and values: authentication, users, roles, and which keys have a lease.
-// Its lines lead from the present cluster to a backup. It takes a snapshot, because etcd's API doesn't show passwords.
-func (d Diff) BesideKeys(ctx context.Context, e *lab.Env, ref string) (lines []string, err error) {
-	_, found, err := FindOfHosts(ctx, e, d.Store, ref)
-	if err != nil {
-		return nil, err
-	}
-	now, err := readLiveDatabase(ctx, e)
-	if err != nil {
-		return nil, err
-	}
-	err = found.with(ctx, d.Identity, func(_ string, saved *datadir.Database) error {
-		if saved == nil {
-			return fmt.Errorf("backup %s has no data that can be read", ref)
-		}
-		lines = diffBesideKeys(now, saved)
-		return nil
-	})
-	return lines, err
+// DataDifference lists the differences of two databases.
+type DataDifference struct {
+	Keys []Change `json:"keys"`
+	// Access has lines about authentication, users, roles, and keys that have gained or lost a lease.
+	Access []string `json:"access,omitempty"`
 }
 
-func readLiveDatabase(ctx context.Context, e *lab.Env) (_ *datadir.Database, err error) {
+// DiffData compares all that clients can store in etcd.
+func DiffData(before, after *datadir.Database) DataDifference {
+	return DataDifference{Keys: DiffKeys(before.Keys, after.Keys), Access: DiffAccess(before, after)}
+}
+
+// ReadLive reads the present database of a cluster. It takes a snapshot, because etcd's API doesn't show passwords.
+func ReadLive(ctx context.Context, e *lab.Env) (_ *datadir.Database, err error) {
 	up, err := etcd.FindAnswering(ctx, e)
 	if err != nil {
 		return nil, err
 	}
-	dir, err := os.MkdirTemp("", "etcdrill-diff-")
+	// A member answers a linearizable read only once it has applied all acknowledged writes.
+	if _, err := linearizable(ctx, e, up[0].Name); err != nil {
+		return nil, err
+	}
+
+	dir, err := TempDir(os.TempDir())
 	if err != nil {
 		return nil, err
 	}
@@ -56,13 +53,14 @@ func readLiveDatabase(ctx context.Context, e *lab.Env) (_ *datadir.Database, err
 	return datadir.ReadDatabase(file)
 }
 
-func diffBesideKeys(before, after *datadir.Database) (lines []string) {
+// DiffAccess is the part of DiffData that needs little memory.
+func DiffAccess(before, after *datadir.Database) (lines []string) {
 	if before.Users.Enabled != after.Users.Enabled {
 		lines = append(lines, fmt.Sprintf("~ authentication enabled: %t → %t", before.Users.Enabled, after.Users.Enabled))
 	}
 	const saltsOnEachMember = "3.4.0" // There, each member has its own hash of a password.
 	isSameUser := func(a, b *authpb.User) bool {
-		if before.Version == saltsOnEachMember {
+		if before.Version == saltsOnEachMember || after.Version == saltsOnEachMember {
 			return slices.Equal(a.Roles, b.Roles)
 		}
 		return proto.Equal(a, b)
@@ -71,13 +69,16 @@ func diffBesideKeys(before, after *datadir.Database) (lines []string) {
 	return slices.Concat(lines,
 		diffByName("user", before.Users.ByName, after.Users.ByName, isSameUser),
 		diffByName("role", before.Users.RolesByName, after.Users.RolesByName, isSameRole),
-		diffByName("lease of", listUsersLeases(before), listUsersLeases(after), func(_, _ int64) bool { return true }))
+		diffByName("lease of", listSharedLeased(before, after), listSharedLeased(after, before), func(_, _ int64) bool { return true }))
 }
 
-// listUsersLeases leaves out etcdrill's own keys.
-func listUsersLeases(d *datadir.Database) map[string]int64 {
+// listSharedLeased lists the leased keys of d that the other database has too, except etcdrill's own.
+func listSharedLeased(d, other *datadir.Database) map[string]int64 {
 	leased := maps.Clone(d.Leased)
-	maps.DeleteFunc(leased, func(key string, _ int64) bool { return strings.HasPrefix(key, lab.OwnPrefix) })
+	maps.DeleteFunc(leased, func(key string, _ int64) bool {
+		_, isShared := other.Keys[key]
+		return !isShared || strings.HasPrefix(key, lab.OwnPrefix)
+	})
 	return leased
 }
 

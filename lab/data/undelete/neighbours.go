@@ -1,4 +1,4 @@
-package backup
+package undelete
 
 import (
 	"fmt"
@@ -41,7 +41,7 @@ func (n *matchedNames) String() string {
 // checkNeighbours points out a prefix that ends inside a name and matches several. It asks only if
 // the restore would change more than what was probably meant. saved are the snapshot's keys with the
 // prefix. Those that only the cluster has are among the changes.
-func (r *RestorePrefix) checkNeighbours(e *lab.Env, saved iter.Seq[string], changes []Change) error {
+func (r *RestorePrefix) checkNeighbours(e *lab.Env, saved iter.Seq[string], changes []Key) error {
 	if !r.Exact && !etcd.EndsInsideName(r.Prefix) {
 		return nil
 	}
@@ -62,8 +62,9 @@ func (r *RestorePrefix) checkNeighbours(e *lab.Env, saved iter.Seq[string], chan
 	}
 	changesOthers := false
 	for _, c := range changes {
-		see(c.Key)
-		changesOthers = changesOthers || c.Key != r.Prefix && !strings.HasPrefix(c.Key, r.Prefix+"/")
+		key := c.Key.Key
+		see(key)
+		changesOthers = changesOthers || key != r.Prefix && !strings.HasPrefix(key, r.Prefix+"/")
 	}
 	if len(names.first) < 2 {
 		return nil

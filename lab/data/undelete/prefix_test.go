@@ -1,4 +1,4 @@
-package backup_test
+package undelete_test
 
 import (
 	"context"
@@ -10,13 +10,23 @@ import (
 	clientv3 "go.etcd.io/etcd/client/v3"
 
 	"github.com/etcdrill/etcdrill/drivers/local/labtest"
+	"github.com/etcdrill/etcdrill/fixtures/testenv"
+	"github.com/etcdrill/etcdrill/lab"
 	"github.com/etcdrill/etcdrill/lab/data/backup"
+	"github.com/etcdrill/etcdrill/lab/data/undelete"
+	"github.com/etcdrill/etcdrill/lab/etcd"
 )
+
+func readLive(t *testing.T, e *lab.Env) etcd.Keys {
+	t.Helper()
+	d, err := backup.ReadLive(t.Context(), e)
+	testenv.Must(t, err)
+	return d.Keys
+}
 
 //test:needs labs
 func TestRestorePrefix(t *testing.T) {
-	t.Parallel()
-	e := up(t, 1)
+	e := up(t).Env
 	ctx, cancel := context.WithTimeout(t.Context(), 2*time.Minute)
 	defer cancel()
 	cli := labtest.Connect(t, e.Cluster)
@@ -45,25 +55,27 @@ func TestRestorePrefix(t *testing.T) {
 	do(clientv3.OpPut("app/new", "not of then"))
 	do(clientv3.OpPut("other/kept", "2"))
 	do(clientv3.OpDelete("app0"))
-	before := readKeys(ctx, t, e, backup.Live)
+	before := readLive(t, e)
 
-	r := &backup.RestorePrefix{Snapshot: "good", Prefix: "app/"}
-	if (&backup.RestorePrefix{Snapshot: "good"}).Valid() == nil || r.Valid() != nil {
+	r := &undelete.RestorePrefix{Snapshot: "good", Prefix: "app/"}
+	if (&undelete.RestorePrefix{Snapshot: "good"}).Valid() == nil || r.Valid() != nil {
 		t.Error("a prefix must be given")
 	}
-	_, err = (&backup.RestorePrefix{Snapshot: "good", Prefix: "nobody/"}).Do(ctx, e, false)
-	refused(t, err, "has no key that begins with")
+	_, err = (&undelete.RestorePrefix{Snapshot: "good", Prefix: "nobody/"}).Do(ctx, e, false)
+	if lab.VerdictOf(err) != lab.Fail || !strings.Contains(err.Error(), "has no key that begins with") {
+		t.Errorf("a prefix that the snapshot lacks: %v", err)
+	}
 	if changes, err := r.Do(ctx, e, true); err != nil || len(changes) != 252 {
 		t.Errorf("it would change %d keys, %v", len(changes), err)
 	}
-	if changed := backup.DiffKeys(before, readKeys(ctx, t, e, backup.Live)); len(changed) != 0 {
+	if changed := backup.DiffKeys(before, readLive(t, e)); len(changed) != 0 {
 		t.Errorf("it only said so, and changed: %v", changed)
 	}
 	changes, err := r.Do(ctx, e, false)
 	if err != nil || len(changes) != 252 {
 		t.Fatalf("%d changes, %v", len(changes), err)
 	}
-	now := readKeys(ctx, t, e, backup.Live)
+	now := readLive(t, e)
 	if len(now) != 252 { // 250, binary, other/kept
 		t.Errorf("%d keys", len(now))
 	}
@@ -78,10 +90,10 @@ func TestRestorePrefix(t *testing.T) {
 		t.Errorf("done again it changes %v, %v", again, err)
 	}
 	// The way back.
-	if _, err := (&backup.RestorePrefix{Snapshot: backup.Before, Prefix: "app/"}).Do(ctx, e, false); err != nil {
+	if _, err := (&undelete.RestorePrefix{Snapshot: undelete.BeforePrefix, Prefix: "app/"}).Do(ctx, e, false); err != nil {
 		t.Fatal(err)
 	}
-	if left := backup.DiffKeys(before, readKeys(ctx, t, e, backup.Live)); len(left) != 0 {
+	if left := backup.DiffKeys(before, readLive(t, e)); len(left) != 0 {
 		t.Errorf("back: %v", left)
 	}
 }
@@ -91,8 +103,7 @@ func TestRestorePrefix(t *testing.T) {
 //
 //test:needs labs
 func TestRestorePrefixInBatches(t *testing.T) {
-	t.Parallel()
-	e := up(t, 1)
+	e := up(t).Env
 	ctx, cancel := context.WithTimeout(t.Context(), 2*time.Minute)
 	defer cancel()
 	cli := labtest.Connect(t, e.Cluster)
@@ -111,11 +122,38 @@ func TestRestorePrefixInBatches(t *testing.T) {
 	if _, err := cli.Delete(ctx, "app/", clientv3.WithPrefix()); err != nil {
 		t.Fatal(err)
 	}
-	changes, err := (&backup.RestorePrefix{Snapshot: "good", Prefix: "app/"}).Do(ctx, e, false)
+	changes, err := (&undelete.RestorePrefix{Snapshot: "good", Prefix: "app/"}).Do(ctx, e, false)
 	if err != nil || len(changes) != 304 {
 		t.Fatalf("%d changes: %v", len(changes), err)
 	}
 	if d, err := (backup.Diff{Kind: backup.OfData}).Do(ctx, e, "good", backup.Live); err != nil || len(d.Keys) > 0 {
 		t.Errorf("the cluster differs from the snapshot: %v, %v", d.Keys, err)
+	}
+}
+
+//test:needs labs
+func TestRestorePrefixLeavesHeldLocksAlone(t *testing.T) {
+	c := up(t)
+	held := clientv3.WithLease(c.grant())
+	c.do(clientv3.OpPut("app/config", "good"), clientv3.OpPut("app/leader", "a", held))
+	_, _, err := (&backup.SaveSnapshot{NoBoot: true}).Do(t.Context(), c.Env)
+	testenv.Must(t, err)
+	restore := func(want lab.Verdict) {
+		t.Helper()
+		changes, err := (&undelete.RestorePrefix{Prefix: "app/"}).Do(t.Context(), c.Env, false)
+		if lab.VerdictOf(err) != want || fmt.Sprint(changes) != "[~ app/config]" {
+			t.Errorf("changed %v: %v, want the verdict %s", changes, err, want)
+		}
+	}
+
+	c.do(clientv3.OpPut("app/config", "bad"), clientv3.OpPut("app/lock/1", "", held))
+	restore(lab.Pass)
+	c.do(clientv3.OpPut("app/config", "bad"), clientv3.OpPut("app/leader", "b", held))
+	restore(lab.Inconclusive)
+
+	c.Has(t, "app/config", "good")
+	c.Has(t, "app/leader", "b")
+	if _, isHeld := readLive(t, c.Env)["app/lock/1"]; !isHeld {
+		t.Error("the lock is free")
 	}
 }

@@ -1,0 +1,39 @@
+package undelete_test
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+
+	clientv3 "go.etcd.io/etcd/client/v3"
+
+	"github.com/etcdrill/etcdrill/drivers/local/labtest"
+	"github.com/etcdrill/etcdrill/fixtures/testenv"
+	"github.com/etcdrill/etcdrill/lab"
+	"github.com/etcdrill/etcdrill/lab/data/backup"
+	"github.com/etcdrill/etcdrill/lab/data/undelete"
+)
+
+//test:needs labs
+func TestNoCommandWritesBeyondTheQuota(t *testing.T) {
+	t.Parallel()
+	c := cluster{labtest.Up(t, 1, 0, func(s *lab.Spec) { s.Quota = 8 << 20 }), t}
+	var puts []clientv3.Op
+	for i := range 50 {
+		puts = append(puts, clientv3.OpPut(fmt.Sprint("shop/", i), strings.Repeat("x", 100<<10)))
+	}
+	good := c.do(puts...)
+	_, _, err := (&backup.SaveSnapshot{NoBoot: true}).Do(t.Context(), c.Env)
+	testenv.Must(t, err)
+	c.do(deleteAll("shop/"))
+
+	_, undeleteErr := (&undelete.Request{Prefix: "shop/"}).Plan(t.Context(), c.Env)
+	_, revertErr := (&undelete.Revert{Prefix: "shop/", To: fmt.Sprint(good)}).Plan(t.Context(), c.Env)
+	_, prefixErr := (&undelete.RestorePrefix{Prefix: "shop/"}).Do(t.Context(), c.Env, false)
+	for command, err := range map[string]error{"undelete": undeleteErr, "revert": revertErr, "restore-prefix": prefixErr} {
+		if lab.VerdictOf(err) != lab.Fail || !strings.Contains(err.Error(), "the keys don't fit") {
+			t.Errorf("%s: %v", command, err)
+		}
+	}
+	c.Put(t, "writes", "still work")
+}
