@@ -30,14 +30,14 @@ func (p *Plan) checkQuota(ctx context.Context, e *lab.Env) error {
 
 	growth := p.estimateGrowth()
 	for _, m := range members {
-		if err := p.checkSpace(m.Name, m.Space, growth); err != nil {
+		if err := p.checkSpace(m.Answer.Status, m.Space, growth); err != nil {
 			return err
 		}
 	}
 	return nil
 }
 
-func (p *Plan) checkSpace(member string, s survey.Space, growth int64) error {
+func (p *Plan) checkSpace(member lab.Status, s survey.Space, growth int64) error {
 	// etcd reuses free pages, but refuses a request unless the file and that request fit.
 	needed := max(s.Size, s.Used+growth) + min(growth, etcd.TxnBytes)
 	isUnlimited := s.Quota < 0
@@ -49,9 +49,9 @@ func (p *Plan) checkSpace(member string, s survey.Space, growth int64) error {
 		return nil
 	}
 	return lab.Failf("nothing was changed, because the keys don't fit: they need about %s, and %s. "+
-		"Raise quota-backend-bytes, or keep the history with `%s`, make room with `%s`, and run %s again",
-		lab.Bytes(growth).Rounded(), s.Describe(member),
-		lab.Etcdrill("snapshot", "save"), lab.Etcdrill("member", "free-space"), p.name)
+		"Raise quota-backend-bytes, or keep the history with `%s`, "+
+		"make room with `etcdctl compact --physical %d` and `etcdctl defrag --cluster`, and run %s again",
+		lab.Bytes(growth).Rounded(), s.Describe(member.Name), lab.Etcdrill("snapshot", "save"), member.Revision, p.name)
 }
 
 // estimateGrowth fills pages as bbolt does. A page has at least two records, and grows if they need that.

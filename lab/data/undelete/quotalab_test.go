@@ -10,8 +10,10 @@ import (
 	"github.com/etcdrill/etcdrill/drivers/local/labtest"
 	"github.com/etcdrill/etcdrill/fixtures/testenv"
 	"github.com/etcdrill/etcdrill/lab"
+	"github.com/etcdrill/etcdrill/lab/cluster/gate"
 	"github.com/etcdrill/etcdrill/lab/data/backup"
 	"github.com/etcdrill/etcdrill/lab/data/undelete"
+	"github.com/etcdrill/etcdrill/lab/etcd"
 )
 
 //test:needs labs
@@ -25,7 +27,7 @@ func TestNoCommandWritesBeyondTheQuota(t *testing.T) {
 	good := c.do(puts...)
 	_, _, err := (&backup.SaveSnapshot{NoBoot: true}).Do(t.Context(), c.Env)
 	testenv.Must(t, err)
-	c.do(deleteAll("shop/"))
+	deleted := c.do(deleteAll("shop/"))
 
 	_, undeleteErr := (&undelete.Request{Prefix: "shop/"}).Plan(t.Context(), c.Env)
 	_, revertErr := (&undelete.Revert{Prefix: "shop/", To: fmt.Sprint(good)}).Plan(t.Context(), c.Env)
@@ -36,4 +38,18 @@ func TestNoCommandWritesBeyondTheQuota(t *testing.T) {
 		}
 	}
 	c.Put(t, "writes", "still work")
+
+	// The advice makes room, and loses nothing.
+	if !strings.Contains(fmt.Sprint(undeleteErr), fmt.Sprintf("`etcdctl compact --physical %d`", deleted)) {
+		t.Fatalf("other advice: %v", undeleteErr)
+	}
+	_, _, saveErr := (&backup.SaveSnapshot{NoBoot: true}).Do(t.Context(), c.Env)
+	_, compactErr := etcd.Tool(t.Context(), c.Env, c.Nodes[0], "etcdctl", "compact", "--physical", fmt.Sprint(deleted))
+	_, defragErr := etcd.Tool(t.Context(), c.Env, c.Nodes[0], "etcdctl", "defrag", "--cluster")
+	plan, err := (&undelete.Request{Prefix: "shop/"}).Plan(t.Context(), c.Env)
+	testenv.Must(t, saveErr, compactErr, defragErr, err)
+	testenv.Must(t, gate.PassUnasked(t.Context(), c.Env, plan), plan.Close())
+	if len(plan.Keys) != len(puts) || !plan.IsComplete() {
+		t.Errorf("%d keys came back, and these didn't: %v", len(plan.Keys), plan.LeftOut)
+	}
 }
