@@ -21,6 +21,8 @@ import (
 	"github.com/etcdrill/etcdrill/lab/kube/controlplane"
 )
 
+const restorePrefixName = "restore-prefix"
+
 // PrefixChange is a RestorePrefix on its way through the gate. The caller closes it.
 type PrefixChange struct {
 	RestorePrefix
@@ -114,7 +116,7 @@ func (c *PrefixChange) compare(ctx context.Context, e *lab.Env) (err error) {
 	}
 	present := &history.Copy{Now: &datadir.Database{}}
 	present.Keys, _ = controlplane.ReadKeys(ctx, e) // openSnapshot has refused if they are needed
-	if c.plan, err = newPlan(ctx, e, "restore-prefix", present.Keys); err != nil {
+	if c.plan, err = newPlan(ctx, e, restorePrefixName, present.Keys); err != nil {
 		return err
 	}
 

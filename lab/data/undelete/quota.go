@@ -48,10 +48,15 @@ func (p *Plan) checkSpace(member lab.Status, s survey.Space, growth int64) error
 	case s.NoQuota != "", isUnlimited, needed < s.Quota:
 		return nil
 	}
-	return lab.Failf("nothing was changed, because the keys don't fit: they need about %s, and %s. "+
-		"Raise quota-backend-bytes, or keep the history with `%s`, "+
-		"make room with `etcdctl compact --physical %d` and `etcdctl defrag --cluster`, and run %s again",
-		lab.Bytes(growth).Rounded(), s.Describe(member.Name), lab.Etcdrill("snapshot", "save"), member.Revision, p.name)
+
+	cause := fmt.Sprintf("nothing was changed, because the keys don't fit: they need about %s, and %s",
+		lab.Bytes(growth).Rounded(), s.Describe(member.Name))
+	makeRoom := fmt.Sprintf("make room with `etcdctl compact --physical %d` and `etcdctl defrag --cluster`, and run %s again",
+		member.Revision, p.name)
+	if p.name == restorePrefixName { // It needs no history, and a new snapshot would become `latest`, with the accident in it.
+		return lab.Failf("%s. Raise quota-backend-bytes, or %s", cause, makeRoom)
+	}
+	return lab.Failf("%s. Raise quota-backend-bytes, or keep the history with `%s`, %s", cause, lab.Etcdrill("snapshot", "save"), makeRoom)
 }
 
 // estimateGrowth fills pages as bbolt does. A page has at least two records, and grows if they need that.

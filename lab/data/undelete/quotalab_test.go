@@ -37,6 +37,9 @@ func TestNoCommandWritesBeyondTheQuota(t *testing.T) {
 			t.Errorf("%s: %v", command, err)
 		}
 	}
+	if strings.Contains(fmt.Sprint(prefixErr), "snapshot save") {
+		t.Errorf("this advice would make the accident the latest snapshot: %v", prefixErr)
+	}
 	c.Put(t, "writes", "still work")
 
 	// The advice makes room, and loses nothing.
