@@ -129,7 +129,7 @@ func (s *Session) inject(ctx context.Context, p preparedFault) error {
 func (s *Session) waitForState(ctx context.Context, f lab.Fault, e *lab.Env, want lab.EffectState, limit time.Duration) (effect lab.Effect, err error) {
 	ctx, cancel := context.WithTimeout(ctx, limit)
 	defer cancel()
-	err = lab.Until(ctx, "the fault", func(ctx context.Context) error {
+	verify := func(ctx context.Context) error {
 		now, err := f.Verify(ctx, e)
 		if err != nil {
 			return err
@@ -138,6 +138,16 @@ func (s *Session) waitForState(ctx context.Context, f lab.Fault, e *lab.Env, wan
 			return errors.New(now.Evidence)
 		}
 		return nil
+	}
+	var reason error
+	half := time.Now().Add(limit / 2)
+	err = lab.Until(ctx, "the fault", func(ctx context.Context) error {
+		isLate := time.Now().After(half)
+		err := verify(ctx)
+		if isCutShort := isLate && ctx.Err() != nil; !isCutShort { // Such a try says only that the time is over.
+			reason = err
+		}
+		return err
 	})
 	if err == nil {
 		return effect, nil
@@ -146,7 +156,7 @@ func (s *Session) waitForState(ctx context.Context, f lab.Fault, e *lab.Env, wan
 	if want == lab.Healed {
 		what = "its effect has not ended"
 	}
-	return effect, fmt.Errorf("%s within %s: %w", what, limit, errors.Unwrap(err))
+	return effect, fmt.Errorf("%s within %s: %w", what, limit, cmp.Or(reason, errors.Unwrap(err)))
 }
 
 func (s *Session) findPending(name string) (*Cleanup, error) {

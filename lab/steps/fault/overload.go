@@ -60,7 +60,9 @@ func (f *Overload) prefix(e *lab.Env) string { return ownPrefix + "overload/" + 
 type crowd struct {
 	cancel  context.CancelFunc
 	timeout time.Duration // of each request
-	wg      sync.WaitGroup
+	readers sync.WaitGroup
+	writers sync.WaitGroup
+	leaving atomic.Bool // no new requests are sent
 	over    atomic.Bool
 	conns   []*clientv3.Client
 	active  atomic.Int64 // clients that were answered at least once
@@ -68,10 +70,24 @@ type crowd struct {
 	failed  atomic.Int64 // requests that were not
 }
 
+// finishWrites waits for the writes in flight, and sends no more. etcd may apply a write long after it was cancelled.
+func (c *crowd) finishWrites(ctx context.Context) {
+	c.leaving.Store(true)
+	stop := context.AfterFunc(ctx, c.cancel)
+	defer stop()
+	c.writers.Wait()
+}
+
+// goesOn tells whether a client sends another request.
+func (c *crowd) goesOn(ctx context.Context) bool {
+	return ctx.Err() == nil && !c.leaving.Load()
+}
+
 // Close ends the clients and waits for them. It may be called again.
 func (c *crowd) Close() error {
 	c.cancel()
-	c.wg.Wait()
+	c.readers.Wait()
+	c.writers.Wait()
 	if c.over.Swap(true) {
 		return nil
 	}
@@ -122,22 +138,22 @@ func (f *Overload) Inject(ctx context.Context, e *lab.Env) error {
 	value := strings.Repeat("x", int(f.Size))
 	for i := range f.Clients {
 		cli, key := c.conns[i/share], fmt.Sprintf("%s%d", f.prefix(e), i)
-		c.wg.Go(func() {
-			switch f.Kind {
-			case "puts":
-				c.loop(bound, func(ctx context.Context) error { _, err := cli.Put(ctx, key, value); return err })
-			case "hot-key":
-				c.fight(bound, cli, f.prefix(e)+"0", value)
-			case "ranges":
-				c.loop(bound, func(ctx context.Context) error { _, err := readRange(ctx, cli, f.Prefix); return err })
-			case "watchers":
-				c.watch(bound, cli, f.prefix(e))
-			}
-		})
+		switch f.Kind {
+		case "puts":
+			put := func(ctx context.Context) error { _, err := cli.Put(ctx, key, value); return err }
+			c.writers.Go(func() { c.loop(bound, put) })
+		case "hot-key":
+			c.writers.Go(func() { c.fight(bound, cli, f.prefix(e)+"0", value) })
+		case "ranges":
+			list := func(ctx context.Context) error { _, err := readRange(ctx, cli, f.Prefix); return err }
+			c.readers.Go(func() { c.loop(bound, list) })
+		case "watchers":
+			c.readers.Go(func() { c.watch(bound, cli, f.prefix(e)) })
+		}
 	}
 	if f.Kind == "watchers" {
-		c.wg.Go(func() {
-			for bound.Err() == nil {
+		c.writers.Go(func() {
+			for c.goesOn(bound) {
 				call, cancel := context.WithTimeout(bound, 5*time.Second)
 				c.conns[0].Put(call, f.prefix(e)+"0", value)
 				cancel()
@@ -154,7 +170,7 @@ func (f *Overload) Inject(ctx context.Context, e *lab.Env) error {
 // loop does one request after the other. Errors are part of it.
 func (c *crowd) loop(ctx context.Context, do func(context.Context) error) {
 	first := true
-	for ctx.Err() == nil {
+	for c.goesOn(ctx) {
 		call, cancel := context.WithTimeout(ctx, c.timeout)
 		err := do(call)
 		cancel()
@@ -257,6 +273,7 @@ func (f *Overload) Verify(ctx context.Context, e *lab.Env) (lab.Effect, error) {
 // Heal ends the clients and deletes what they wrote.
 func (f *Overload) Heal(ctx context.Context, e *lab.Env) error {
 	if c := findCrowd(e); c != nil {
+		c.finishWrites(ctx)
 		e.Note("", "its clients got %d answers, and %d requests failed", c.done.Load(), c.failed.Load())
 		if err := c.Close(); err != nil {
 			e.Note("", "end of the clients: %s", err)
@@ -267,7 +284,7 @@ func (f *Overload) Heal(ctx context.Context, e *lab.Env) error {
 		return err
 	}
 	defer cli.Close()
-	// A write that was cut off may still arrive: delete until there is nothing.
+	// A write that timed out may still arrive: delete until there is nothing.
 	return lab.Until(ctx, "what the clients wrote to be deleted", func(ctx context.Context) error {
 		r, err := cli.Delete(ctx, f.prefix(e), clientv3.WithPrefix())
 		if err != nil {
