@@ -23,6 +23,8 @@ type RestoreTest struct {
 	Checks         []RestoreCheck `json:"checks"`
 
 	TakenFrom string `json:"taken_from,omitempty"` // where Taken comes from, for people
+	// TakenEarliest is the time of an older file with the same data, of which this one may be a copy. It is zero without such a file.
+	TakenEarliest time.Time `json:"taken_earliest,omitzero"`
 
 	Series   string    `json:"series,omitempty"`   // set if the source has the backups of several clusters
 	Run      time.Time `json:"run,omitzero"`       // when the command began; the same for all its tests
@@ -37,6 +39,14 @@ type RestoreTest struct {
 	MemberIDs    []string `json:"member_ids,omitempty"`
 	UnleasedKeys int64    `json:"unleased_keys,omitempty"` // keys that don't expire
 	Fingerprint  []string `json:"fingerprint,omitempty"`   // the lowest hashes of key, revision and value, sorted
+}
+
+// OldestTaken is the earliest time at which the snapshot may have been taken. It is zero if that is unknown.
+func (t *RestoreTest) OldestTaken() time.Time {
+	if t.TakenEarliest.IsZero() {
+		return t.Taken
+	}
+	return t.TakenEarliest
 }
 
 // RestoreCheck is one question that a RestoreTest has asked.

@@ -70,9 +70,12 @@ func RestoreHistory(w io.Writer, tests []lab.RestoreTest, now time.Time) error {
 		if !t.Taken.IsZero() {
 			row.Age = formatPeriod(t.At.Sub(t.Taken))
 		}
+		if !t.TakenEarliest.IsZero() {
+			row.Age += " to " + formatPeriod(t.At.Sub(t.TakenEarliest))
+		}
 		if t.Verdict == lab.Pass {
 			p.Passed++
-			if a := t.At.Sub(t.Taken).Seconds(); row.Age != "" && a > age {
+			if a := t.At.Sub(t.OldestTaken()).Seconds(); row.Age != "" && a > age {
 				age, p.WorstAge = a, row.Age
 			}
 			if t.RestoreSeconds > restore {

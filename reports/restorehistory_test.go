@@ -58,6 +58,14 @@ func drawHistory(t *testing.T, tests []lab.RestoreTest, now time.Time) string {
 	return strings.ReplaceAll(b.String(), "\u202f", " ")
 }
 
+func TestRestoreHistoryGivesACopyARange(t *testing.T) {
+	copied := night(9)
+	copied.TakenEarliest = night(1).Taken
+	if page := drawHistory(t, []lab.RestoreTest{night(8), copied}, copied.At); strings.Count(page, "2 h 00 m to 8 d 2 h") != 2 {
+		t.Errorf("the range is not both in its row and the RPO:\n%s", page)
+	}
+}
+
 func TestRestoreHistoryShowsEveryTest(t *testing.T) {
 	page := drawHistory(t, month(), night(33).At)
 	want := []string{"27 of 30", "restored the backup", "<dd>2 h 00 m", "<dd>7.30 s", "2 d 2 h", "not restored", "No snapshot",

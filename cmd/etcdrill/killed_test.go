@@ -59,7 +59,7 @@ var killables = map[string]killable{
 		}},
 	"backup restore": {members: 3, newCluster: true, loses: true,
 		prepare: func(b *raised) { b.must("backup", "save", "--label", "first", "--no-boot") },
-		args:    func(*raised) []string { return []string{"backup", "restore", "first", "--no-backup"} }},
+		args:    func(*raised) []string { return []string{"backup", "restore", "first", "--force", "--no-backup"} }},
 	"upgrade": {members: 3, prepare: twoBuilds, also: oneBuild, args: func(b *raised) []string {
 		return []string{"upgrade", "--to", b.builds[1]}
 	}},

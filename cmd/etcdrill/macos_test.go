@@ -55,7 +55,7 @@ etcdrill recover-quorum
 has green
 etcdrill restore night --force
 has blue
-etcdrill backup restore before-recover-quorum
+etcdrill backup restore before-recover-quorum --force
 has green
 mkdir next
 cat "$(command -v etcdrill)" /etc/hosts >next/etcd

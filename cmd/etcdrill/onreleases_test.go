@@ -76,7 +76,7 @@ var trials = []trial{
 	{operation: "backup save, backup restore", often: true, try: func(b *attempt) {
 		b.must("backup", "save", "--label", "monday")
 		b.must("do", "put", "--key", "later", "--value", "lost by the restore")
-		b.operate("backup", "restore", "monday")
+		b.operate("backup", "restore", "monday", "--force")
 	}},
 	{operation: "recover-quorum from a majority", often: true, try: func(b *attempt) {
 		b.must("break", "crash", "all", "--as", "power")
@@ -89,7 +89,7 @@ var trials = []trial{
 		b.must("backup", "save", "--label", "remains")
 		b.operate("recover-quorum")
 		b.hasLast()
-		b.operate("backup", "restore", "remains")
+		b.operate("backup", "restore", "remains", "--force")
 		b.hasLast()
 	}},
 	{operation: "upgrade, upgrade --down", try: func(b *attempt) {

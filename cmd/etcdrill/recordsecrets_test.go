@@ -1,7 +1,10 @@
 package main
 
 import (
+	"io"
 	"io/fs"
+	"net/http"
+	"net/http/httptest"
 	"path/filepath"
 	"regexp"
 	"strings"
@@ -20,7 +23,7 @@ func expectNoSecret(t *testing.T, args ...string) {
 	b := here(t)
 	out := filepath.Join(b.dir, "runs")
 	cmd := b.command(append([]string{args[0], "--out", out}, args[1:]...)...)
-	cmd.Env = append(cmd.Env, "VAULT_TOKEN=hunter2inherited")
+	cmd.Env = append(cmd.Env, "VAULT_TOKEN=hunter2inherited", "SUDO_PASSWORD_FILE="+testenv.TempFile(t, "sudo", "hunter2sudo\n"))
 	said, _ := cmd.CombinedOutput()
 	t.Logf("%s", said)
 
@@ -58,10 +61,17 @@ title: A program prints its secrets
 cluster: {members: 1}
 apps:
   shop:
-    command: [sh, -c, 'echo I know $API_TOKEN $DB_PASSWORD $VAULT_TOKEN; sleep 60']
+    command: [sh, -c, 'echo I know $API_TOKEN $DB_PASSWORD $VAULT_TOKEN $(cat $SUDO_PASSWORD_FILE ${var:ALERTS}); sleep 60']
     env: {API_TOKEN: hunter2drill, DB_PASSWORD: "${var:PASSWORD}", PIN_SECRET: zqd}
 steps:
   - {do: run, command: [sh, -c, 'echo $2; exit 1', sh, --secret, hunter2step]}
+  - {check: alert, url: "${var:URL}", secret-file: "${var:ALERTS}"}
 `)
-	expectNoSecret(t, "run", drill, "--allow-commands", "--verbose", "--set", "PASSWORD=hunter2set")
+	prometheus := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
+		_, _ = io.WriteString(w, `{"status": "success", "data": {"alerts": []}}`)
+	}))
+	defer prometheus.Close()
+	alerts := testenv.TempFile(t, "alerts", "hunter2alerts\n")
+	expectNoSecret(t, "run", drill, "--allow-commands", "--verbose", "--set", "PASSWORD=hunter2set",
+		"--set", "ALERTS="+alerts, "--set", "URL="+prometheus.URL)
 }

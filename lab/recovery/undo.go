@@ -122,5 +122,9 @@ func preferBackup(ctx context.Context, e *lab.Env, op operation.State, m *lab.No
 		e.Note("", "the following undo brings back only the data. Backup %s has the old settings, but not all old writes", saved.Name)
 		return ofData, nil
 	}
-	return e.Etcdrill("backup", "restore", saved.Name), nil
+	undo := e.Etcdrill("backup", "restore", saved.Name)
+	if e.Spec.Target().CanDestroy {
+		undo = undo.With("--force")
+	}
+	return undo, nil
 }

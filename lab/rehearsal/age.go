@@ -16,7 +16,14 @@ const clockTolerance = 5 * time.Minute
 
 func (o *BackupTest) addAge(r *Result, c *candidate, of *series, older []*candidate) {
 	newest := of.findNewest()
+	same := o.findSameData(newest, older)
 	r.newest = newest.taken
+	if same.file != "" {
+		r.newest = same.taken
+	}
+	if c == newest {
+		r.TakenEarliest = same.taken.UTC()
+	}
 	r.Taken = c.taken.UTC()
 	if !c.taken.IsZero() {
 		r.TakenFrom = c.from
@@ -25,7 +32,7 @@ func (o *BackupTest) addAge(r *Result, c *candidate, of *series, older []*candid
 		return
 	}
 
-	age := o.checkAge(*c, *newest, o.findSameData(newest, older), r.At)
+	age := o.checkAge(*c, *newest, same, r.At)
 	if age.Verdict == lab.Fail && of.name != "" {
 		age.Text += ". If this cluster is retired, add " + lab.Quote([]string{"--exclude", of.files[0].Name})
 	}

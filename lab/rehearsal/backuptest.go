@@ -17,6 +17,7 @@ import (
 	"github.com/etcdrill/etcdrill/lab"
 	"github.com/etcdrill/etcdrill/lab/base/exit"
 	"github.com/etcdrill/etcdrill/lab/data/backup"
+	"github.com/etcdrill/etcdrill/lab/etcd/datadir"
 	"github.com/etcdrill/etcdrill/lab/rehearsal/evidence"
 )
 
@@ -50,6 +51,8 @@ type BackupTest struct {
 	// LoadDrill returns the drill rehearse-my-snapshot for a plain snapshot file, and RunDrill runs it.
 	LoadDrill func(file string) (*lab.Drill, error)
 	RunDrill  func(context.Context, lab.Driver, *lab.Drill) (*lab.Report, error)
+	// ReadLive reads the cluster that the backups should be of. It is nil if none was named.
+	ReadLive func(context.Context) (*datadir.Database, error)
 	// Done gets each result as soon as it is known.
 	Done func(Result)
 
@@ -60,6 +63,7 @@ type BackupTest struct {
 	history    []lab.RestoreTest
 	historyErr error
 	encryption []byte
+	live       *liveCluster // nil until it is read
 }
 
 // Result is the test of one snapshot.
@@ -68,7 +72,7 @@ type Result struct {
 	Report *lab.Report // nil if no drill ran
 	Err    error       // why no snapshot was found, or the named one or its drill could not be opened
 	Page   string      // of the history
-	newest time.Time   // when the newest snapshot of its series was taken
+	newest time.Time   // when the newest snapshot of its series was taken, at the earliest
 	// SourceSHA256 is that of a named file on this machine, which the test has left unchanged.
 	SourceSHA256 string
 }

@@ -197,9 +197,9 @@ func TestPickAndJudge(t *testing.T) {
 		t.Fatalf("%d results, %d in the history, want 3", len(all), len(history))
 	}
 	expect(t, all[1:2], lab.Fail, "file b c/", "truncated")
-	expect(t, all[2:], lab.Pass, "continuity warning: the revision is still")
+	expect(t, all[2:], lab.Inconclusive, "continuity inconclusive: the revision is still")
 	worst := all[1].RestoreTest
-	worst.Taken = all[2].Taken // the alert is about the newest snapshot
+	worst.Taken = all[0].Taken // the alert is about the newest snapshot, which may be a copy of the oldest
 	testenv.Must(t, evidence.WriteMetrics(metrics+".want", worst))
 	got, err := os.ReadFile(metrics)
 	want, unread := os.ReadFile(metrics + ".want")

@@ -101,7 +101,7 @@ func compareContinuity(last, t *lab.RestoreTest, db *datadir.Database) lab.Resto
 			"Check which cluster the backup job saves. If it was replaced on purpose, start a new --history directory",
 			name, last.Revision, t.Revision)
 	case t.Revision == last.Revision:
-		return warned("continuity", "the revision is still %d, as in %s. Either nothing was written, or the backup job saves stale data", t.Revision, name)
+		return warned("continuity", "the revision is still %d, as in %s", t.Revision, name)
 	case t.Revision < last.Revision:
 		return warned("continuity", "same data as %s, but the revision went back from %d to %d, as it does after a restore", name, last.Revision, t.Revision)
 	case !sameMembers:

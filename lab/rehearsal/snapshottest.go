@@ -76,16 +76,21 @@ func (o *BackupTest) testSnapshot(ctx context.Context, c choice, of *series) (r 
 		}()
 	}
 	if err != nil {
-
 		r.add(checkOfError("whole", err))
 	} else {
 		r.add(passed("whole", "checksum and pages are valid: %s at revision %d", lab.Counted(int(r.Keys), "key"), r.Revision))
 		c.learnFrom(s)
 	}
+	if o.ReadLive != nil && s.db != nil {
+		lacks, isCurrent := o.readLive(ctx).compare(&r.RestoreTest, s.db)
+		r.add(lacks)
+		c.isTimeProved = c.isTimeProved || isCurrent
+	}
 	o.addAge(&r, c.candidate, of, older)
 	r.add(o.checkResources(ctx, *c.candidate)...)
 	if s.db != nil {
-		r.add(o.checkContent(&r.RestoreTest, s.db)...)
+		mayBeCopy := c.candidate == of.findNewest() && !c.isTimeProved
+		r.add(o.checkContent(&r.RestoreTest, s.db, mayBeCopy)...)
 		s.outline = newOutline(s.db)
 		s.db = nil // the drill reads all keys again, which would double the memory
 	}
@@ -187,8 +192,9 @@ func isIncomplete(s openSnapshot, c candidate) bool {
 	return s.Path == s.From && (err != nil || known && c.Size < size+32) // a SHA-256 follows the database
 }
 
-// checkContent looks for an empty cluster, and compares the snapshot with the history.
-func (o *BackupTest) checkContent(t *lab.RestoreTest, db *datadir.Database) (checks []lab.RestoreCheck) {
+// checkContent looks for an empty cluster, and compares the snapshot with the history. mayBeCopy says that it is the newest
+// snapshot, and that only its name or its file tell its time.
+func (o *BackupTest) checkContent(t *lab.RestoreTest, db *datadir.Database, mayBeCopy bool) (checks []lab.RestoreCheck) {
 	if len(t.Fingerprint) == 0 {
 		return []lab.RestoreCheck{failed("size", "it is a snapshot of an empty cluster. Check which endpoint the backup job saves")}
 	}
@@ -200,7 +206,12 @@ func (o *BackupTest) checkContent(t *lab.RestoreTest, db *datadir.Database) (che
 	case last == nil:
 		checks = append(checks, skipped("continuity", "the history has no passed test of an older snapshot"))
 	default:
-		checks = append(checks, compareSize(last, t), compareContinuity(last, t, db))
+		continuity := compareContinuity(last, t, db)
+		if mayBeCopy && t.Revision == last.Revision && continuity.Verdict == lab.Pass {
+			continuity = newCheck(continuity.Name, lab.Inconclusive, "the revision is still %d, as in %s. Either nothing was written, "+
+				"or the backup job saves stale data. With --endpoints or --inventory, the cluster tells which", t.Revision, lab.ShowKey(last.File))
+		}
+		checks = append(checks, compareSize(last, t), continuity)
 	}
 	again := slices.IndexFunc(o.history, func(h lab.RestoreTest) bool { return h.SHA256 == t.SHA256 && h.Taken.Equal(t.Taken) })
 	if again >= 0 && o.Pick == PickNewest && !o.named {

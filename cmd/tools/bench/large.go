@@ -97,7 +97,7 @@ func (r *largeRun) measureOnLab(ctx context.Context) error {
 		{"rehearse", []string{"rehearse", "all", store, "--etcd", r.release, "--out", filepath.Join(r.store, "runs")}},
 		{"restore", []string{"restore", "all", store, "--force", "--no-backup", "--discard-old"}},
 		{"", []string{"backup", "save", "--label=whole", "--no-boot"}},
-		{"backup restore", []string{"backup", "restore", "whole", "--no-backup", "--discard-old"}},
+		{"backup restore", []string{"backup", "restore", "whole", "--force", "--no-backup", "--discard-old"}},
 		{"repair of one member", []string{"member", "repair", "m3", "--force"}},
 		{"switch of three members", []string{"switch", "--to=m4,m5,m6", "--no-backup"}},
 		{"", []string{"break", "wipe", "m5,m6", "--permanent", "--within=10m"}},

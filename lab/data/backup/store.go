@@ -138,7 +138,7 @@ func (s Store) entry(ctx context.Context, name string, files []string) Entry {
 	e.readHold(ctx, files)
 	r, err := s.get(ctx, name+indexExt)
 	if errors.Is(err, fs.ErrNotExist) {
-		err = lab.Failf("%s has data but no index", name)
+		err = explainMissingIndex(name)
 	}
 	if err != nil {
 		e.Problem = err
@@ -153,6 +153,13 @@ func (s Store) entry(ctx context.Context, name string, files []string) Entry {
 		e.Problem = lab.Failf("%s was never saved completely", name)
 	}
 	return e
+}
+
+func explainMissingIndex(name string) error {
+	if HasOwnName(name) {
+		return lab.Failf("%s has data but no index", name)
+	}
+	return lab.Failf("%s is from another tool: name it by its path", name)
 }
 
 // partExt is the end of the name of a snapshot that etcdctl has not finished.

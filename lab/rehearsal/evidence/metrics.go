@@ -71,7 +71,7 @@ func (m *metrics) add(t lab.RestoreTest) {
 	}{
 		{"success", "1 if the last test passed, 0 after any other verdict.", oneIf(t.Verdict == lab.Pass), true},
 		{"timestamp_seconds", "When the last test began.", float64(t.At.Unix()), true},
-		{"snapshot_timestamp_seconds", "When the newest snapshot was taken.", float64(t.Taken.Unix()), !t.Taken.IsZero()},
+		{"snapshot_timestamp_seconds", "When the newest snapshot was taken, at the earliest.", float64(t.Taken.Unix()), !t.Taken.IsZero()},
 		{"snapshot_bytes", "Size of the tested snapshot.", float64(t.Bytes), t.Bytes > 0},
 		{"snapshot_keys", "Keys in the tested snapshot.", float64(t.Keys), t.Revision > 0},
 		{"snapshot_revision", "Revision of the tested snapshot.", float64(t.Revision), t.Revision > 0},

@@ -28,5 +28,8 @@ func (a *Undelete) Do(ctx context.Context, e *lab.Env) error {
 	for _, note := range plan.Notes {
 		e.Note("", "%s", note)
 	}
+	if err == nil && !plan.IsComplete() {
+		return &lab.InconclusiveError{What: "some keys may be missing, or have other values than before"}
+	}
 	return err
 }

@@ -132,7 +132,8 @@ func (s *chooser) storeEntries(name string, now situation) menu.Group {
 		{Title: "Delete a snapshot", About: "Deletes the file for good.", Command: []string{"snapshot", "delete", "{name}", on}, Questions: []menu.Question{snapshot}, Confirm: "Delete it for good?"},
 		{Title: "Save a backup", About: "Data, configuration and members of one moment.", Command: []string{"backup", "save", on, "--label={label}"}, Questions: []menu.Question{label}},
 		{Title: "List backups", About: "Newest first.", Command: []string{"backup", "list", on}},
-		{Title: "Restore a backup", About: "Goes back to the members, settings and data of that moment.", Command: []string{"backup", "restore", "{name}", on}, Questions: []menu.Question{saved},
+		{Title: "Restore a backup", About: "Goes back to the members, settings and data of that moment.",
+			Command: []string{"backup", "restore", "{name}", on, "--force"}, Questions: []menu.Question{saved},
 			Confirm: "Take " + name + " back to that moment?"},
 		{Title: "Delete a backup", About: "Deletes the files for good.", Command: []string{"backup", "delete", "{name}", on}, Questions: []menu.Question{saved}, Confirm: "Delete it for good?"},
 	}}

@@ -85,6 +85,25 @@ func (a *App) RefuseLabElsewhere() error {
 		Advise("add --driver ssh for a lab on those hosts. To break the cluster that runs on them, adopt it: `etcdrill help drivers`")
 }
 
+// RefuseRemovalElsewhere keeps a command from removing labs that aren't on the hosts of --inventory, and that nobody has named.
+func (a *App) RefuseRemovalElsewhere() error {
+	if !a.HasTypedInventory() || a.Driver == ssh.Name {
+		return nil
+	}
+	return exit.Usagef("this would remove %s labs, not those on the hosts of %s", a.Driver, a.Inventory).
+		Advise("add --driver ssh for the labs on those hosts, or leave out --inventory")
+}
+
+// SayClusterIsUnused is for a command that needs only files. store is the value of its --store.
+func (a *App) SayClusterIsUnused(store string) {
+	for _, name := range []string{"lab", "endpoints", "inventory"} {
+		findsStore := name == "inventory" && strings.HasPrefix(store, "ssh://")
+		if a.hasTyped(name) && !findsStore {
+			a.Say("--%s has no effect here: %s works on the files alone, whichever cluster they are from", name, CommandName(a.Command))
+		}
+	}
+}
+
 // refuseUnusedInventory keeps a command from reporting on a lab when the user believes that it has looked at the hosts.
 func (a *App) refuseUnusedInventory(c *lab.Cluster) error {
 	namesStoreHost := strings.HasPrefix(a.flag("store"), "ssh://")

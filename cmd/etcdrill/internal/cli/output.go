@@ -38,9 +38,13 @@ func (a *App) Print(v any, text func()) error {
 func WriteTable[T any](out io.Writer, heading string, all []T, cells func(T) []any) {
 	w := tabwriter.NewWriter(out, 0, 0, 2, ' ', 0)
 	fmt.Fprintln(w, heading)
+	escape := strings.NewReplacer("\n", `\n`, "\t", `\t`)
 	for _, one := range all {
-		row := cells(one)
-		fmt.Fprintf(w, strings.Repeat("%v\t", len(row)-1)+"%v\n", row...)
+		var row []string
+		for _, cell := range cells(one) {
+			row = append(row, escape.Replace(fmt.Sprint(cell)))
+		}
+		_, _ = fmt.Fprintln(w, strings.Join(row, "\t"))
 	}
 	_ = w.Flush()
 }

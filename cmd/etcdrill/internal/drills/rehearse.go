@@ -13,9 +13,12 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/etcdrill/etcdrill/cmd/etcdrill/internal/cli"
+	"github.com/etcdrill/etcdrill/drivers/ssh"
 	"github.com/etcdrill/etcdrill/lab"
 	"github.com/etcdrill/etcdrill/lab/base/exit"
+	"github.com/etcdrill/etcdrill/lab/data/backup"
 	"github.com/etcdrill/etcdrill/lab/engine"
+	"github.com/etcdrill/etcdrill/lab/etcd/datadir"
 	"github.com/etcdrill/etcdrill/lab/rehearsal"
 	"github.com/etcdrill/etcdrill/reports"
 )
@@ -38,6 +41,9 @@ compressed or archived, as k3s, RKE2, OpenShift, kOps, k0s and etcd-druid do.
 With --store, SOURCE is a snapshot's name or label in that store, or latest.
 If it has the backups of several clusters, each gets a verdict.
 
+With --endpoints or --inventory, it also reads that cluster, checks that the
+snapshot is from it, and says how many writes and keys the snapshot lacks.
+
 Exit code 1 means that the backup is bad or missing, and 3 that it could not
 be tested.`,
 		Args: cobra.ExactArgs(1),
@@ -46,6 +52,11 @@ be tested.`,
 				return err
 			}
 			t.Source, t.NewEnv, t.OpenDriver = args[0], a.Parts.NewEnv, sync.OnceValues(a.OpenNewBesideInventory)
+			if a.namesLiveCluster(cmd, t) {
+				t.ReadLive = a.readLive
+			} else if _, err := a.Endpoints(cmd.Context()); err != nil { // It refuses the flags that belong to --endpoints.
+				return err
+			}
 			t.LoadDrill = func(file string) (*lab.Drill, error) {
 				drills, err := Choose(a.App, &Choice{set: map[string]string{"SNAPSHOT": file}}, []string{rehearseDrill})
 				if err != nil {
@@ -83,7 +94,22 @@ be tested.`,
 	OutFlag(cmd, &out)
 	cli.EtcdFlag(cmd, &t.Etcd)
 	f.StringVar(&keep, "keep", "never", "keep the lab: never, on-failure or always")
-	return cmd
+	return cli.AllowEndpoints(cli.AllowExisting(cmd, true, false))
+}
+
+// namesLiveCluster is false if --inventory is needed for the lab's hosts, or for the host that has the snapshots.
+func (a commands) namesLiveCluster(cmd *cobra.Command, t *rehearsal.BackupTest) bool {
+	hasOtherUse := a.Driver == ssh.Name || strings.HasPrefix(cmp.Or(t.Store, t.Source), "ssh://")
+	return cmd.Flags().Changed("endpoints") || a.HasTypedInventory() && !hasOtherUse
+}
+
+func (a commands) readLive(ctx context.Context) (*datadir.Database, error) {
+	e, done, err := a.LabEnv(ctx, "")
+	if err != nil {
+		return nil, err
+	}
+	db, err := backup.ReadLive(ctx, e)
+	return db, errors.Join(err, done())
 }
 
 // printRestoreTest prints the checks of a test, after the drill's report if that has more to say.

@@ -1,19 +1,24 @@
 package labs
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
+	"io/fs"
+	"os"
 	"strings"
 	"time"
 
 	"github.com/spf13/cobra"
 
 	"github.com/etcdrill/etcdrill/cmd/etcdrill/internal/cli"
+	"github.com/etcdrill/etcdrill/drivers/lifecycle"
 	"github.com/etcdrill/etcdrill/drivers/local"
 	"github.com/etcdrill/etcdrill/lab"
 	"github.com/etcdrill/etcdrill/lab/base/exit"
 	"github.com/etcdrill/etcdrill/lab/cluster/operation"
+	"github.com/etcdrill/etcdrill/lab/data/backup"
 )
 
 func (a commands) gc() *cobra.Command {
@@ -22,13 +27,13 @@ func (a commands) gc() *cobra.Command {
 		Use:   "gc",
 		Short: "Clean up after killed runs",
 		Long: `gc finds labs whose etcdrill process was killed, heals their faults and removes their
-processes, network rules and files. It leaves kept labs and running drills alone.`,
+processes, network rules and files, and the temporary files of killed commands. It leaves kept labs and running drills alone.`,
 		Args: cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			ctx := cmd.Context()
 			a.Interrupts.Set(cli.Interruption{Changes: true, Left: "The rest is still there.", Next: fmt.Sprintf("`%s` removes it.", a.OnDriver("etcdrill gc"))})
 			drv, err := a.Open()
-			if err != nil {
+			if err := cmp.Or(err, a.RefuseRemovalElsewhere()); err != nil {
 				return err
 			}
 			// What was found is removed, also when some hosts could not be looked at.
@@ -49,10 +54,11 @@ processes, network rules and files. It leaves kept labs and running drills alone
 				}
 				found = append(found, collected{Lab: l.ID, What: l.What, Removed: !dry})
 			}
-			if len(found)+len(errs) == 1 && err == nil {
+			files, filesErr := a.removeLeftovers(dry)
+			if len(found)+len(errs)+files == 1 && err == nil {
 				a.Say("nothing left behind on driver %s%s", drv.Name(), describeSpared(left))
 			}
-			errs = append(errs, a.Print(found, func() {
+			errs = append(errs, filesErr, a.Print(found, func() {
 				for _, f := range found {
 					fmt.Fprintf(a.Out, "%s %s: %s\n", map[bool]string{true: "removed", false: "would remove"}[f.Removed], f.Lab, strings.Join(f.What, ", "))
 				}
@@ -66,6 +72,29 @@ processes, network rules and files. It leaves kept labs and running drills alone
 	cmd.Flags().BoolVar(&all, "all", false, "also remove kept labs and running drills")
 	cmd.Flags().BoolVar(&dry, "dry-run", false, "print what would be removed without removing it")
 	return cmd
+}
+
+// removeLeftovers removes the temporary files of killed commands, and counts them.
+func (a commands) removeLeftovers(dry bool) (count int, _ error) {
+	root, err := lifecycle.FindRoot(a.Options().Root)
+	if err != nil {
+		return 0, err
+	}
+	for _, file := range backup.ListLeftovers(root) {
+		verb := "would remove"
+		if !dry {
+			verb, err = "removed", os.RemoveAll(file)
+		}
+		if errors.Is(err, fs.ErrPermission) { // It belongs to another user.
+			continue
+		}
+		if err != nil {
+			return count, err
+		}
+		a.Say("%s the temporary file %s", verb, file)
+		count++
+	}
+	return count, nil
 }
 
 // describeSpared names the labs that gc doesn't touch.

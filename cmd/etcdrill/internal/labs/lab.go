@@ -169,6 +169,9 @@ func (a commands) down() *cobra.Command {
 			if err != nil {
 				return err
 			}
+			if err := a.RefuseRemovalElsewhere(); err != nil && (all || len(args) == 0) {
+				return err
+			}
 			left, err := drv.ListLabs(cmd.Context())
 			// The inventory may have lost hosts beside those of the lab that is named.
 			if err != nil && (all || len(args) == 0 || !slices.Contains(cli.LabNames(left), args[0])) {

@@ -91,6 +91,14 @@ func (a commands) stored(kind backup.Kind) []*cobra.Command {
 
 // storeEnv opens a lab where the store is the lab's own, and nothing else.
 func (a commands) storeEnv(ctx context.Context, name, ref string) (*lab.Env, error) {
+	if ref != "" {
+		a.SayClusterIsUnused(ref)
+	}
+	return a.findStoreEnv(ctx, name, ref)
+}
+
+// findStoreEnv is storeEnv for a command that may still need the cluster for something else.
+func (a commands) findStoreEnv(ctx context.Context, name, ref string) (*lab.Env, error) {
 	a.Interrupts.Set(cli.Temporary)
 	e := a.Parts.NewEnv(&lab.Cluster{})
 	if ref != "" {

@@ -165,7 +165,7 @@ func (a commands) examine(ctx context.Context, name string) (x examination, err 
 		c := site.Bare()
 		return a.examineHosts(ctx, site.Seen, c.Hosts(), c.Etcdrill("recover"), *c.Spec.Adopt), nil
 	}
-	if a.Inventory != "" && a.Root.PersistentFlags().Changed("inventory") && !a.Root.PersistentFlags().Changed("driver") {
+	if a.HasTypedInventory() && !a.Root.PersistentFlags().Changed("driver") {
 		a.Driver = ssh.Name // unless a lab of that name has another one
 	}
 	drv, err := a.OpenFor(name)

@@ -59,7 +59,7 @@ func (a commands) operate(k operation.Kind) *cobra.Command {
 	cmd := &cobra.Command{Use: strings.TrimPrefix(k.Name, k.Group+"-"), Short: k.Doc, Args: cobra.NoArgs}
 	labName := cli.LabFlag(cmd)
 	var op operation.Operation
-	var dry, rehearse, breakQuorum, noBackup bool
+	var dry, rehearse, breakQuorum, noBackup, force bool
 	if k.New != nil {
 		cmd.Flags().BoolVar(&rehearse, "rehearse", false, "do it on a copy of the cluster instead, and print how long each step takes")
 		op = k.New()
@@ -81,6 +81,7 @@ func (a commands) operate(k operation.Kind) *cobra.Command {
 	restore, _ := op.(*restore.BackupRestore)
 	if restore != nil {
 		addEmptyFlags(cmd, &empty)
+		cmd.Flags().BoolVar(&force, "force", false, "don't ask on a lab, even if writes are lost; an existing cluster needs the code")
 	}
 	cli.AllowExisting(cmd, true, true)
 	if k.InContainers {
@@ -114,9 +115,18 @@ func (a commands) operate(k operation.Kind) *cobra.Command {
 		}
 		change := newChange(k, op)
 		change.BreakQuorum = breakQuorum
-		return a.perform(cmd.Context(), *labName, k, change, noBackup)
+		request := a.newRequest(*labName, k, change, noBackup)
+		if restore != nil && !force {
+			request.OnLab = a.askBeforeLoss
+		}
+		return a.perform(cmd.Context(), request)
 	}
 	return cmd
+}
+
+func (a commands) askBeforeLoss(plan gate.Plan) error {
+	lost := plan.Loss.String()
+	return a.Consent("This gives up "+lost+". Restore anyway?", "--force", lost == "")
 }
 
 // newChange leaves op as it was typed: each plan is made by a copy.
@@ -124,7 +134,7 @@ func newChange(k operation.Kind, op operation.Operation) *operation.Change {
 	return &operation.Change{Name: k.Name, New: func() operation.Operation { return drill.Copy(op).(operation.Operation) }}
 }
 
-func (a commands) perform(ctx context.Context, labName string, k operation.Kind, change *operation.Change, noBackup bool) error {
+func (a commands) newRequest(labName string, k operation.Kind, change *operation.Change, noBackup bool) cli.Request {
 	change.BackupMayFollow = !noBackup
 	change.Backup = func(ctx context.Context, e *lab.Env) error {
 		if noBackup || !k.Backup && e.Spec.Target().CanDestroy {
@@ -140,11 +150,14 @@ func (a commands) perform(ctx context.Context, labName string, k operation.Kind,
 			a.Say("forecast: %s", err) // the operation is done all the same
 		}
 	}
-	request := cli.Request{Name: k.Name, Lab: labName, Change: change, Needs: k.Needs, OnAdopted: cli.YesAtTerminal, Done: done}
+	return cli.Request{Name: k.Name, Lab: labName, Change: change, Needs: k.Needs, OnAdopted: cli.YesAtTerminal, Done: done}
+}
+
+func (a commands) perform(ctx context.Context, request cli.Request) error {
 	if err := a.Pass(ctx, request); err != nil {
 		return err
 	}
-	return a.PrintPass(k.Name)
+	return a.PrintPass(request.Name)
 }
 
 // printPlan prints the steps of an operation. It changes nothing, so the lab may be a cluster that

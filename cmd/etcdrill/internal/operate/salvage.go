@@ -30,9 +30,9 @@ func (a commands) salvage() *cobra.Command {
 directory of a stopped member, its member folder, a tar archive of these, a lone database or WAL, or an older
 snapshot. Give all that you have: they fill each other's gaps. They are only read.
 
-It says what is damaged, up to which revision the result is exact, and which keys are doubtful or missing.
+It says what is damaged, and which keys are confirmed, doubtful or missing.
 
-Exit codes: 0 exact, 4 the snapshot lacks something or may, 1 nothing is usable, 2 the files don't belong together.`,
+Exit codes: 0 nothing is missing, but some keys may be unconfirmed, 4 something is missing or in doubt, 1 nothing is usable, 2 the files don't belong together.`,
 		Args: cobra.MinimumNArgs(1),
 	}
 	o := salvage.Options{Say: func(what string) { a.Say("%s", what) }}
@@ -177,6 +177,9 @@ func adviseSalvage(err error, file string) error {
 		return err
 	}
 	refusal := &exit.Error{Code: exit.Fail, Text: err.Error(), Err: err}
+	if _, noMember := os.Stat(filepath.Join(file, "member")); info.IsDir() && noMember != nil {
+		return refusal.Advise("this tests the newest snapshot of a directory:\n  %s", lab.Quote([]string{"etcdrill", "rehearse", file}))
+	}
 	command := lab.Quote([]string{"etcdrill", "salvage", file, "--save", "salvaged.db"})
 	return refusal.Advise("if it is damaged, this saves what is left:\n  %s", command)
 }

@@ -21,7 +21,7 @@ import (
 // is only a file gets a slash, so that it is read as one.
 func (a commands) snapshotEnv(ctx context.Context, name, store string, needsLab bool, refs []string) (*lab.Env, func() error, error) {
 	alone := !needsLab && name == "" && os.Getenv("ETCDRILL_LAB") == ""
-	stored, storeErr := a.storeEnv(ctx, name, store)
+	stored, storeErr := a.findStoreEnv(ctx, name, store)
 	for i, ref := range refs {
 		if strings.ContainsRune(ref, os.PathSeparator) {
 			continue
@@ -36,6 +36,7 @@ func (a commands) snapshotEnv(ctx context.Context, name, store string, needsLab 
 		alone = alone && store != "" && ref != backup.Live
 	}
 	if alone {
+		a.SayClusterIsUnused(store)
 		return a.Parts.NewEnv(&lab.Cluster{}), func() error { return nil }, nil
 	}
 	if needsLab {

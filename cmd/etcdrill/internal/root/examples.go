@@ -49,6 +49,7 @@ etcdrill hunt --etcd 3.6.16 --for 8h
 etcdrill hunt --on kubernetes --context lab --workers 9 --store s3://hunts`,
 	"rehearse": `etcdrill rehearse /var/backups/etcd.db
 etcdrill rehearse /var/backups/etcd --max-age 26h --history tests
+etcdrill rehearse /var/backups/etcd --endpoints etcd1:2379
 etcdrill rehearse s3://backups/prod --members 1 --metrics etcdrill.prom`,
 	"salvage": `etcdrill salvage /var/lib/etcd --save salvaged.db
 etcdrill salvage m1.tar.gz m2.tar.gz last-night.db --save salvaged.db
@@ -86,7 +87,7 @@ etcdrill heal --all`,
 etcdrill snapshot diff before live`,
 	"backup": `etcdrill backup save --label monday
 etcdrill backup diff monday live
-etcdrill backup restore monday`,
+etcdrill backup restore monday --force`,
 	"restore": `etcdrill restore before --dry-run
 etcdrill restore /var/backups/etcd.db --inventory hosts.yaml
 etcdrill restore ./etcd.db --statefulset milvus/my-etcd
