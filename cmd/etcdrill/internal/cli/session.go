@@ -7,7 +7,9 @@ import (
 	"time"
 
 	"github.com/etcdrill/etcdrill/lab"
+	"github.com/etcdrill/etcdrill/lab/base/secrets"
 	"github.com/etcdrill/etcdrill/lab/engine"
+	"github.com/etcdrill/etcdrill/lab/etcd"
 )
 
 // LabEnv opens a lab for what is no step of a drill. It tells on standard error
@@ -46,6 +48,10 @@ func (a *App) OpenSession(c *lab.Cluster, seed uint64) (*engine.Session, func() 
 		return nil, nil, err
 	}
 	j := lab.NewJournal(f, time.Now(), a.Tell)
+	j.KeepOut(&secrets.Set{})
+	if login, _ := etcd.ReadLogin(c); login != nil { // The steps that need it report an error.
+		j.AddSecret(login.Password)
+	}
 	return &engine.Session{Cluster: c, Parts: a.Parts, Journal: j, Cleanups: engine.OpenCleanupLog(c.Dir), Seed: seed,
 		OwnerSuffix: time.Now().UTC().Format("-150405.000")}, j.Close, nil
 }
