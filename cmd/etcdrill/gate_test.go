@@ -79,10 +79,11 @@ func listSituations() map[string]situation {
 // findChanging takes from the command tree all that works on an existing cluster. A new command counts as one that changes
 // something, unless it takes no code and its verb is known to remove nothing.
 func findChanging() (commands []*cobra.Command) {
-	harmless := []string{"status", "doctor", "known-bugs", "history", "list", "get", "show", "diff", "verify", "export", "import", "save"}
+	harmless := []string{"status", "doctor", "known-bugs", "history", "list", "get",
+		"show", "diff", "verify", "export", "import", "save", "rehearse"}
 	eachCommand(newCommands(io.Discard), func(c *cobra.Command) {
 		has := func(flag string) bool { return c.Flags().Lookup(flag) != nil }
-		mayChange := has("confirm") || has("keep") || !slices.Contains(harmless, c.Name())
+		mayChange := has("confirm") || has("daily") || !slices.Contains(harmless, c.Name())
 		if has("unit") && mayChange {
 			commands = append(commands, c)
 		}
