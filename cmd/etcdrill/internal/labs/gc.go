@@ -146,7 +146,7 @@ func (a commands) healFirst(ctx context.Context, drv lab.Driver, id string) {
 	if err != nil {
 		return
 	}
-	defer done()
+	defer func() { _ = done() }()
 	if err := h.HealAll(ctx); err != nil {
 		fmt.Fprintf(a.Err, "%s: %s\n", id, err)
 	}

@@ -32,7 +32,8 @@ snapshot. Give all that you have: they fill each other's gaps. They are only rea
 
 It says what is damaged, and which keys are confirmed, doubtful or missing.
 
-Exit codes: 0 nothing is missing, but some keys may be unconfirmed, 4 something is missing or in doubt, 1 nothing is usable, 2 the files don't belong together.`,
+Exit codes: 0 nothing is missing, but some keys may be unconfirmed, 4 something is missing or in doubt,
+1 nothing is usable, 2 the files don't belong together.`,
 		Args: cobra.MinimumNArgs(1),
 	}
 	o := salvage.Options{Say: func(what string) { a.Say("%s", what) }}
