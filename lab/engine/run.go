@@ -346,7 +346,7 @@ func (r *run) startLoad(ctx context.Context, s *Session) (err error) {
 	if s.Load, err = r.parts.Load(ctx, s.Cluster, *r.drill.Load, r.history, r.journal, r.opts.Seed); err != nil {
 		return fmt.Errorf("could not put load on the cluster: %w", err)
 	}
-	return lab.Sleep(ctx, r.drill.Load.Warmup)
+	return warmUp(ctx, s.Load, *r.drill.Load)
 }
 
 // stopLoad ends the clients after they have read everything back.
