@@ -74,7 +74,7 @@ test-race: build ## the quick tests of the packages with goroutines, with the ra
 DRILLS ?= $(if $(ALL),all,cover)
 RECORDS = $(if $(ALL),ETCDRILL_RECORDS="$(CURDIR)/bin/matrix/local")
 test-drills: ## the lessons, and drills with each other action, fault and check; ALL=1: every drill, and 50 killed runs
-	$(RECORDS) ETCDRILL_DRILLS=$(DRILLS) ETCDRILL_KILLS=50 $(call tests,needs=drills,-timeout 40m -parallel 4)
+	$(RECORDS) ETCDRILL_DRILLS=$(DRILLS) ETCDRILL_KILLS=50 $(call tests,needs=drills,-timeout 40m -parallel 3)
 	$(if $(filter all cover,$(DRILLS)),$(MAKE) test-apps)
 
 test-apps: ## `etcdrill test` on the example service, with and without some bugs; ALL=1: all, and Patroni
