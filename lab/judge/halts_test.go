@@ -25,6 +25,7 @@ func TestAMemberIsDownForAsLongAsAVerifiedFaultStopsIt(t *testing.T) {
 	}{
 		"late statuses":  {[]lab.Event{inject("crash"), active, see(3, ""), healed, see(7, "follower")}, "1 leader, 2 , 5 follower"},
 		"early return":   {[]lab.Event{inject("pause"), active, see(3, ""), see(4, "follower"), healed}, "1 leader, 2 , 4 follower"},
+		"no return yet":  {[]lab.Event{inject("crash"), active, see(3, ""), healed}, "1 leader, 2 "},
 		"no status yet":  {[]lab.Event{inject("crash"), active}, "1 leader, 2 "},
 		"not verified":   {[]lab.Event{inject("crash"), see(3, "")}, "1 leader, 3 "},
 		"a gentle stop":  {[]lab.Event{inject("stop"), active, see(3, "")}, "1 leader, 3 "},

@@ -366,3 +366,14 @@ func TestWithoutAProbeNothingShowsWhatARestoreByHandHasDropped(t *testing.T) {
 		r.expect(t, map[string]string{"lost == 0": want, "undone == 0": want})
 	}
 }
+
+func TestAnOutageThatOnlyTouchesAStepIsNotInIt(t *testing.T) {
+	step := period{name: "compaction", spans: []lab.Span{{Start: 2, End: 4}}}
+	for span, want := range map[[2]float64]int{{1, 2}: 0, {1, 3}: 1, {3, 5}: 1, {4, 5}: 0} {
+		var c evaluation
+		c.outages.List = []lab.Outage{{Kind: "write", Start: span[0], End: span[1]}}
+		if got := c.listOutagesIn(step, ""); len(got) != want {
+			t.Errorf("%v: %+v", span, got)
+		}
+	}
+}

@@ -8,6 +8,24 @@ import (
 	"github.com/etcdrill/etcdrill/lab"
 )
 
+func TestEachKindOfFindingIsWithheldAfterAnUnfinishedReplacement(t *testing.T) {
+	for name, find := range map[string]func(c *evaluation, count int){
+		"losses":    func(c *evaluation, count int) { c.losses.Count = count },
+		"revisions": func(c *evaluation, count int) { c.orders.Count = count },
+		"watches":   func(c *evaluation, count int) { c.watched.Count = count },
+	} {
+		for _, earlierLosses := range []int{0, 1} {
+			c := &evaluation{story: &story{}, history: &history{texts: newTexts()}}
+			c.losses.Count = earlierLosses
+			find(c, 1)
+			c.withholdDataFindings([]lab.Event{{Kind: lab.EventReplacing, Name: "first", Step: "5"}})
+			if c.unjudged == "" || c.losses.Count+c.orders.Count+c.watched.Count > 0 {
+				t.Errorf("%s beside %d losses: they were judged", name, earlierLosses)
+			}
+		}
+	}
+}
+
 func TestUnfinishedReplacementIsNoFindingAboutEtcd(t *testing.T) {
 	began := lab.Event{Kind: lab.EventReplacing, Name: "first", Step: "5", T: 1}
 	ended := lab.Event{Kind: lab.EventReplaced, Name: "first", T: 3}

@@ -22,7 +22,7 @@ func TestNoStepRunsWithoutItsJournal(t *testing.T) {
 		removeJournals()
 		return nil
 	}
-	check("it can't be created", r.run()+r.calls.String(), "no such file", "!do a")
+	check("it can't be created", r.run()+r.calls.String(), "no such file", ".ndjson", "!do a")
 
 	r = newTracedRun(t, nil).kill(3)
 	unfinished, _ := errors.AsType[*operation.UnfinishedError](operation.RefuseUnfinished(r.e.Cluster))
@@ -37,6 +37,23 @@ func TestNoStepRunsWithoutItsJournal(t *testing.T) {
 		return nil
 	}
 	check("the end of an undo can't be written", r.rollBack(), "short write", "rolling back")
+}
+
+func TestAnExtendedStepIsScratchOnlyIfNoWorkIsAdded(t *testing.T) {
+	work := func(context.Context, *lab.Env) error { return nil }
+	for name, c := range map[string]struct {
+		wasScratch, want bool
+		more             operation.Step
+	}{
+		"a check is added":  {wasScratch: true, more: operation.Step{Verify: work}, want: true},
+		"work is added":     {wasScratch: true, more: operation.Step{Do: work}},
+		"it was no scratch": {more: operation.Step{Verify: work}},
+	} {
+		steps := []operation.Step{{Name: "a", IsScratch: c.wasScratch}}
+		if err := operation.Extend(steps, "a", c.more); err != nil || steps[0].IsScratch != c.want {
+			t.Errorf("%s: %t, %v", name, steps[0].IsScratch, err)
+		}
+	}
 }
 
 func TestAPlanListsWhatWillHappen(t *testing.T) {

@@ -2,6 +2,7 @@ package plan_test
 
 import (
 	"cmp"
+	"errors"
 	"io"
 	"strings"
 	"testing"
@@ -130,6 +131,15 @@ func TestAQuorumComesBackWithTheLeastLoss(t *testing.T) {
 	c.m2.Links[0].Failed = survey.LayerCertificate
 	check("nor does a certificate", c.recoverQuorum(), "don't accept each other")
 	check("no broken link, no partition", plan.ExplainPartition(c.Records[:1]), "ok")
+}
+
+func TestOnlyAWholeSideIsWeighedForASalvage(t *testing.T) {
+	for keep, others := range map[string]string{"m1 m2": "m3", "m3": "m1 m2", "m1": ""} {
+		side, err := newRuleCluster("up, up, foreign up").WeighSides(strings.Fields(keep))
+		if errors.Is(err, plan.ErrNoSide) != (others == "") || strings.Join(side.Others, " ") != others {
+			t.Errorf("%s: the others are %q, %v", keep, side.Others, err)
+		}
+	}
 }
 
 func TestKeepingASideNamesAllThatItLoses(t *testing.T) {

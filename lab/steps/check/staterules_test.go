@@ -180,6 +180,9 @@ func TestProcessesAndFilesAreReadFromTheHost(t *testing.T) {
 		for _, wish := range []string{"log=old", "log=corrupt", "log=check", "log=letters", "starts=1", "args=--x", "exit=.*", "running=false"} {
 			l.fails("process member=m1 " + wish)
 		}
+		l.then("a value ends like a name").m1.log = start + `{"msg":"a b-c": 1, "cut":"sync`
+		l.passes("process member=m1 log=b-")
+		l.passes("process member=m1 log=yn")
 		l.then("it has ended").m1.process = lab.ServiceState{Exit: "killed"}
 		l.passes("process member=m1 exit=kill")
 		for _, wish := range []string{"exit=exit", "args=--flag", "running=true"} {
