@@ -36,13 +36,16 @@ func (l *liveCluster) compare(t *lab.RestoreTest, db *datadir.Database) (_ lab.R
 	}
 
 	isForeign := compareContinuity(t, &l.RestoreTest, l.db).Verdict == lab.Fail
-	changes := describeChanges(backup.DiffData(db, l.db))
+	difference := backup.DiffData(db, l.db)
+	changes := describeChanges(difference)
 	switch {
 	case isForeign && l.Keys == 0:
 		return newCheck(name, lab.Inconclusive, "the cluster has no keys, so nothing shows whether the snapshot is from it"), false
 	case isForeign:
 		return failed(name, "it is from another cluster: their keys have no common history (revision %d in it, %d in the cluster). "+
 			"Check which cluster the backup job saves", t.Revision, l.Revision), false
+	case t.Keys > 0 && countChanges(difference, "gone") == int(t.Keys):
+		return newCheck(name, lab.Inconclusive, "the cluster has none of its keys, so nothing shows that it is from there: %s", changes), false
 	case l.Revision < t.Revision:
 		return warned(name, "the cluster is at the earlier revision %d, as after a restore: %s", l.Revision, changes), false
 	}
@@ -51,16 +54,22 @@ func (l *liveCluster) compare(t *lab.RestoreTest, db *datadir.Database) (_ lab.R
 	if !shareMembers(t, &l.RestoreTest) { // A restore skips revisions.
 		writes = "at most " + writes
 	}
-	return passed(name, "it lacks %s of the cluster: %s", writes, changes), l.Revision == t.Revision
+	isUnchanged := len(difference.Keys)+len(difference.Access) == 0 // Users and roles change without a new revision.
+	return passed(name, "it lacks %s of the cluster: %s", writes, changes), l.Revision == t.Revision && isUnchanged
+}
+
+func countChanges(d backup.DataDifference, what string) (count int) {
+	for _, c := range d.Keys {
+		if c.What == what {
+			count++
+		}
+	}
+	return count
 }
 
 func describeChanges(d backup.DataDifference) string {
-	count := map[string]int{}
-	for _, c := range d.Keys {
-		count[c.What]++
-	}
-	text := fmt.Sprintf("%s added, %s changed, %s gone",
-		lab.Counted(count["added"], "key"), lab.FormatCount(count["changed"]), lab.FormatCount(count["gone"]))
+	added, changed, gone := countChanges(d, "added"), countChanges(d, "changed"), countChanges(d, "gone")
+	text := fmt.Sprintf("%s added, %s changed, %s gone", lab.Counted(added, "key"), lab.FormatCount(changed), lab.FormatCount(gone))
 	if len(d.Access) > 0 {
 		text += ", and " + lab.Counted(len(d.Access), "change") + " to users, roles or leases"
 	}

@@ -17,6 +17,6 @@
 // [Entry.Export] and [Import] copy a backup as one archive. Package recovery restores
 // backups.
 //
-// A save that is killed leaves no backup, and its temporary files are removed with the
-// lab.
+// A save that is killed leaves no backup, and the next save or `gc` removes its
+// temporary files.
 package backup

@@ -30,14 +30,18 @@ func (p *Plan) checkQuota(ctx context.Context, e *lab.Env) error {
 
 	growth := p.estimateGrowth()
 	for _, m := range members {
-		if err := p.checkSpace(m.Answer.Status, m.Space, growth); err != nil {
+		node, err := e.Node(m.Answer.Status.Name)
+		if err != nil {
+			return err
+		}
+		if err := p.checkSpace(m.Answer.Status, node.Etcd.ClientURL, m.Space, growth); err != nil {
 			return err
 		}
 	}
 	return nil
 }
 
-func (p *Plan) checkSpace(member lab.Status, s survey.Space, growth int64) error {
+func (p *Plan) checkSpace(member lab.Status, endpoint string, s survey.Space, growth int64) error {
 	// etcd reuses free pages, but refuses a request unless the file and that request fit.
 	needed := max(s.Size, s.Used+growth) + min(growth, etcd.TxnBytes)
 	isUnlimited := s.Quota < 0
@@ -51,8 +55,10 @@ func (p *Plan) checkSpace(member lab.Status, s survey.Space, growth int64) error
 
 	cause := fmt.Sprintf("nothing was changed, because the keys don't fit: they need about %s, and %s",
 		lab.Bytes(growth).Rounded(), s.Describe(member.Name))
-	makeRoom := fmt.Sprintf("make room with `etcdctl compact --physical %d` and `etcdctl defrag --cluster`, and run %s again",
-		member.Revision, p.name)
+	// Without an endpoint, etcdctl might compact another cluster. Its own time limit is too short for a full database.
+	etcdctl := lab.Quote([]string{"etcdctl", "--endpoints", endpoint, "--command-timeout", "10m"})
+	makeRoom := fmt.Sprintf("make room with `%[1]s compact --physical %[2]d` and `%[1]s defrag --cluster`, and run %[3]s again. "+
+		"Give etcdctl your certificates and login", etcdctl, member.Revision, p.name)
 	if p.name == restorePrefixName { // It needs no history, and a new snapshot would become `latest`, with the accident in it.
 		return lab.Failf("%s. Raise quota-backend-bytes, or %s", cause, makeRoom)
 	}

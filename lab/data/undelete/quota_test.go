@@ -21,7 +21,7 @@ func TestKeysMustFitIntoTheQuota(t *testing.T) {
 		"unknown, within the default":  {survey.Space{Size: 50 * mib, Used: 50 * mib, NoQuota: "no metrics"}, lab.Pass},
 		"unknown, beyond that default": {survey.Space{Size: 2040 * mib, Used: 2040 * mib, NoQuota: "no metrics"}, lab.Error},
 	} {
-		if err := new(Plan).checkSpace(lab.Status{Name: "m1"}, c.space, 40*mib); lab.VerdictOf(err) != c.want {
+		if err := new(Plan).checkSpace(lab.Status{Name: "m1"}, "http://127.0.0.1:2379", c.space, 40*mib); lab.VerdictOf(err) != c.want {
 			t.Errorf("%s: %v", name, err)
 		}
 	}

@@ -43,7 +43,8 @@ func TestNoCommandWritesBeyondTheQuota(t *testing.T) {
 	c.Put(t, "writes", "still work")
 
 	// The advice makes room, and loses nothing.
-	if !strings.Contains(fmt.Sprint(undeleteErr), fmt.Sprintf("`etcdctl compact --physical %d`", deleted)) {
+	compact := fmt.Sprintf("`etcdctl --endpoints %s --command-timeout 10m compact --physical %d`", c.Nodes[0].Etcd.ClientURL, deleted)
+	if !strings.Contains(fmt.Sprint(undeleteErr), compact) {
 		t.Fatalf("other advice: %v", undeleteErr)
 	}
 	_, _, saveErr := (&backup.SaveSnapshot{NoBoot: true}).Do(t.Context(), c.Env)

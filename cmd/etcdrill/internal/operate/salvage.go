@@ -32,8 +32,8 @@ snapshot. Give all that you have: they fill each other's gaps. They are only rea
 
 It says what is damaged, and which keys are confirmed, doubtful or missing.
 
-Exit codes: 0 nothing is missing, but some keys may be unconfirmed, 4 something is missing or in doubt,
-1 nothing is usable, 2 the files don't belong together.`,
+Exit codes: 0 there is no sign of a loss, 4 something is missing or in doubt, 1 nothing is usable, 2 the files don't
+belong together.`,
 		Args: cobra.MinimumNArgs(1),
 	}
 	o := salvage.Options{Say: func(what string) { a.Say("%s", what) }}
@@ -178,7 +178,11 @@ func adviseSalvage(err error, file string) error {
 		return err
 	}
 	refusal := &exit.Error{Code: exit.Fail, Text: err.Error(), Err: err}
-	if _, noMember := os.Stat(filepath.Join(file, "member")); info.IsDir() && noMember != nil {
+	isOfMember := slices.ContainsFunc([]string{"member", "snap", "wal"}, func(name string) bool {
+		_, missing := os.Stat(filepath.Join(file, name))
+		return missing == nil
+	})
+	if info.IsDir() && !isOfMember {
 		return refusal.Advise("this tests the newest snapshot of a directory:\n  %s", lab.Quote([]string{"etcdrill", "rehearse", file}))
 	}
 	command := lab.Quote([]string{"etcdrill", "salvage", file, "--save", "salvaged.db"})
