@@ -69,6 +69,12 @@ func cutRestore(t *testing.T, step int, end string) {
 	if !operation.WasCut(err) {
 		t.Fatal(err)
 	}
+	// The cut may also hit the rollback after a failed step, which a resume would finish.
+	cut, err := operation.Unfinished(l.Cluster)
+	testenv.Must(t, err)
+	if cut.Back || len(cut.Done) != step {
+		t.Fatalf("the restore was cut after the steps %q, want %d of them. Error: %s", cut.Done, step, cut.Reason)
+	}
 
 	m.Host = host
 	ran := m.Etcd.Signal(ctx, "KILL") == nil
