@@ -257,7 +257,7 @@ func TestAdoptWithoutQuorum(t *testing.T) {
 	s := newTheirs(t, 3, newPKI(t))
 	d := s.s.driver()
 	before := adopt(t, d, "look", adopting())
-	cli, err := etcd.Client(before)
+	cli, err := etcd.Client(before, before.Nodes[0]) // The other two could acknowledge a write before the survivor has it.
 	must(t, err)
 	defer cli.Close()
 	_, err = cli.Put(limit(t), "color", "blue")
