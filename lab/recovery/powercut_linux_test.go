@@ -3,6 +3,7 @@ package recovery_test
 import (
 	"context"
 	"fmt"
+	"runtime"
 	"sync"
 	"testing"
 
@@ -31,6 +32,9 @@ func (h *recordingHost) Run(ctx context.Context, c lab.Cmd) (lab.Output, error) 
 			return lab.Output{}, err
 		}
 		c.Argv = h.disk.RunCommand("etcdrill", c.Argv...)
+		// A recorded command is killed if the thread that started it ends, and other labs end threads.
+		runtime.LockOSThread()
+		defer runtime.UnlockOSThread()
 	}
 	return h.Host.Run(ctx, c)
 }
