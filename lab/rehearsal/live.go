@@ -44,7 +44,7 @@ func (l *liveCluster) compare(t *lab.RestoreTest, db *datadir.Database) (_ lab.R
 	case isForeign:
 		return failed(name, "it is from another cluster: their keys have no common history (revision %d in it, %d in the cluster). "+
 			"Check which cluster the backup job saves", t.Revision, l.Revision), false
-	case t.Keys > 0 && countChanges(difference, "gone") == int(t.Keys):
+	case t.Keys > 0 && difference.CountKeys().Gone == int(t.Keys):
 		return newCheck(name, lab.Inconclusive, "the cluster has none of its keys, so nothing shows that it is from there: %s", changes), false
 	case l.Revision < t.Revision:
 		return warned(name, "the cluster is at the earlier revision %d, as after a restore: %s", l.Revision, changes), false
@@ -58,18 +58,9 @@ func (l *liveCluster) compare(t *lab.RestoreTest, db *datadir.Database) (_ lab.R
 	return passed(name, "it lacks %s of the cluster: %s", writes, changes), l.Revision == t.Revision && isUnchanged
 }
 
-func countChanges(d backup.DataDifference, what string) (count int) {
-	for _, c := range d.Keys {
-		if c.What == what {
-			count++
-		}
-	}
-	return count
-}
-
 func describeChanges(d backup.DataDifference) string {
-	added, changed, gone := countChanges(d, "added"), countChanges(d, "changed"), countChanges(d, "gone")
-	text := fmt.Sprintf("%s added, %s changed, %s gone", lab.Counted(added, "key"), lab.FormatCount(changed), lab.FormatCount(gone))
+	n := d.CountKeys()
+	text := fmt.Sprintf("%s added, %s changed, %s gone", lab.Counted(n.Added, "key"), lab.FormatCount(n.Changed), lab.FormatCount(n.Gone))
 	if len(d.Access) > 0 {
 		text += ", and " + lab.Counted(len(d.Access), "change") + " to users, roles or leases"
 	}

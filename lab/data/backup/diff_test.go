@@ -2,7 +2,12 @@ package backup
 
 import (
 	"encoding/json"
+	"slices"
 	"testing"
+
+	"go.etcd.io/etcd/api/v3/authpb"
+
+	"github.com/etcdrill/etcdrill/lab/etcd/datadir"
 )
 
 // A key can't forge a line or control the terminal, and JSON has all its bytes.
@@ -25,5 +30,20 @@ func TestChangeShowsAnyKey(t *testing.T) {
 		if err := json.Unmarshal(text, &back); err != nil || back.Key != key && string(back.KeyBase64) != key {
 			t.Errorf("%q became %s: %v", key, text, err)
 		}
+	}
+}
+
+func TestDiffShowsANewPasswordOnEtcd34(t *testing.T) {
+	withPassword := func(hash string, changes uint64) *datadir.Database {
+		db := &datadir.Database{}
+		db.Version = "3.4.0"
+		db.Users = datadir.Users{Revision: changes, ByName: map[string]*authpb.User{"app": {Password: []byte(hash)}}}
+		return db
+	}
+	if lines := DiffAccess(withPassword("of m1", 7), withPassword("of m2", 7)); len(lines) > 0 {
+		t.Errorf("two members with one password differ: %q", lines)
+	}
+	if lines := DiffAccess(withPassword("old", 7), withPassword("new", 8)); !slices.Equal(lines, []string{"~ user app"}) {
+		t.Errorf("after a change of the password: %q", lines)
 	}
 }

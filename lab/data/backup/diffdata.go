@@ -25,6 +25,18 @@ type DataDifference struct {
 	Access []string `json:"access,omitempty"`
 }
 
+// KeyCounts says how many keys differ, in each way.
+type KeyCounts struct{ Added, Changed, Gone int }
+
+// CountKeys counts the changes of keys.
+func (d DataDifference) CountKeys() KeyCounts {
+	count := map[string]int{}
+	for _, c := range d.Keys {
+		count[c.What]++
+	}
+	return KeyCounts{Added: count["added"], Changed: count["changed"], Gone: count["gone"]}
+}
+
 // DiffData compares all that clients can store in etcd.
 func DiffData(before, after *datadir.Database) DataDifference {
 	return DataDifference{Keys: DiffKeys(before.Keys, after.Keys), Access: DiffAccess(before, after)}
@@ -54,22 +66,31 @@ func ReadLive(ctx context.Context, e *lab.Env) (_ *datadir.Database, err error) 
 }
 
 // DiffAccess is the part of DiffData that needs little memory.
-func DiffAccess(before, after *datadir.Database) (lines []string) {
-	if before.Users.Enabled != after.Users.Enabled {
-		lines = append(lines, fmt.Sprintf("~ authentication enabled: %t → %t", before.Users.Enabled, after.Users.Enabled))
+func DiffAccess(before, after *datadir.Database) []string {
+	isSameLease := func(_, _ int64) bool { return true } // Only having one counts.
+	leases := diffByName("lease of", listSharedLeased(before, after), listSharedLeased(after, before), isSameLease)
+	return append(diffUsers(before, after), leases...)
+}
+
+func diffUsers(before, after *datadir.Database) (lines []string) {
+	was, is := before.Users, after.Users
+	if was.Enabled != is.Enabled {
+		lines = append(lines, fmt.Sprintf("~ authentication enabled: %t → %t", was.Enabled, is.Enabled))
 	}
-	const saltsOnEachMember = "3.4.0" // There, each member has its own hash of a password.
+
+	// In etcd 3.4, each member has its own hash of a password. Hashes count there only if users or roles were changed at all.
+	const saltsOnEachMember = "3.4.0"
+	isOld := before.Version == saltsOnEachMember || after.Version == saltsOnEachMember
 	isSameUser := func(a, b *authpb.User) bool {
-		if before.Version == saltsOnEachMember || after.Version == saltsOnEachMember {
+		if isOld && was.Revision == is.Revision {
 			return slices.Equal(a.Roles, b.Roles)
 		}
 		return proto.Equal(a, b)
 	}
 	isSameRole := func(a, b *authpb.Role) bool { return proto.Equal(a, b) }
 	return slices.Concat(lines,
-		diffByName("user", before.Users.ByName, after.Users.ByName, isSameUser),
-		diffByName("role", before.Users.RolesByName, after.Users.RolesByName, isSameRole),
-		diffByName("lease of", listSharedLeased(before, after), listSharedLeased(after, before), func(_, _ int64) bool { return true }))
+		diffByName("user", was.ByName, is.ByName, isSameUser),
+		diffByName("role", was.RolesByName, is.RolesByName, isSameRole))
 }
 
 // listSharedLeased lists the leased keys of d that the other database has too, except etcdrill's own.

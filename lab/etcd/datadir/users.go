@@ -1,6 +1,7 @@
 package datadir
 
 import (
+	"encoding/binary"
 	"errors"
 	"fmt"
 	"maps"
@@ -23,6 +24,7 @@ type Users struct {
 	ByName  map[string]*authpb.User
 
 	RolesByName map[string]*authpb.Role `json:"-"`
+	Revision    uint64                  `json:"-"` // counts the changes of users and roles
 }
 
 // Names lists the users.
@@ -76,6 +78,9 @@ func readUsers(tx *bbolt.Tx) (Users, error) {
 	if b := tx.Bucket([]byte("auth")); b != nil {
 		on := b.Get([]byte("authEnabled"))
 		u.Enabled = len(on) == 1 && on[0] == 1
+		if count := b.Get([]byte("authRevision")); len(count) == 8 {
+			u.Revision = binary.BigEndian.Uint64(count)
+		}
 	}
 	if b := tx.Bucket([]byte("authRoles")); b != nil {
 		roles := b.Cursor()

@@ -243,10 +243,6 @@ whether a key has a lease. The word live stands for the cluster as it is now.%s`
 					fmt.Fprintln(a.Out, l)
 				}
 			}
-			count := map[string]int{}
-			for _, c := range out.Keys {
-				count[c.What]++
-			}
 			if kind == backup.OfHosts {
 				fmt.Fprintf(a.Err, "members: %d changes; configuration: %d changes\n", len(out.Members), len(out.Configuration))
 			}
@@ -260,7 +256,8 @@ whether a key has a lease. The word live stands for the cluster as it is now.%s`
 				fmt.Fprintf(a.Err, "keys were not compared: %s\n", out.NoKeys)
 				return
 			}
-			fmt.Fprintf(a.Err, "keys: %d added, %d changed, %d gone\n", count["added"], count["changed"], count["gone"])
+			count := out.CountKeys()
+			fmt.Fprintf(a.Err, "keys: %d added, %d changed, %d gone\n", count.Added, count.Changed, count.Gone)
 		})
 	}
 	return cmd
