@@ -11,16 +11,15 @@ import (
 // too slow. So clients that are below their min-rate get more time.
 func warmUp(ctx context.Context, load lab.Load, spec lab.LoadSpec) error {
 	const mostExtraSeconds = 5
-	if err := lab.Sleep(ctx, spec.Warmup); err != nil || spec.MinRate == 0 {
+	isSlow := func() bool { return spec.MinRate > 0 && load.Rate() < float64(spec.MinRate) }
+	if err := lab.Sleep(ctx, spec.Warmup); err != nil || !isSlow() {
 		return err
 	}
 
-	isSlow := load.Rate() < float64(spec.MinRate)
-	for extra := 0; isSlow && extra < mostExtraSeconds; extra++ {
-		isSlow = load.Rate() < float64(spec.MinRate) // One more second follows a good one, because the judge leaves out the last moment.
+	for extra := 1; extra < mostExtraSeconds && isSlow(); extra++ {
 		if err := lab.Sleep(ctx, time.Second); err != nil {
 			return err
 		}
 	}
-	return nil
+	return lab.Sleep(ctx, time.Second) // The judge leaves out the last moment, so one more second follows a good one.
 }

@@ -54,7 +54,8 @@ func (o *BackupTest) findSameData(newest *candidate, older []*candidate) (oldest
 	consider := func(file string, taken time.Time, data *lab.RestoreTest) {
 		isSame := data.Revision == newest.sample.Revision && slices.Equal(data.Fingerprint, newest.sample.Fingerprint)
 		isOldest := oldest.file == "" || taken.Before(oldest.taken)
-		if isSame && isOldest && !taken.IsZero() && taken.Before(newest.taken) {
+		isEarlier := !taken.IsZero() && taken.Before(newest.taken)
+		if isSame && isOldest && isEarlier {
 			oldest = sighting{file: file, taken: taken}
 		}
 	}
