@@ -142,11 +142,17 @@ func TestNoLabStandsInForAnInventory(t *testing.T) {
 		{command: "check writes", want: "would work on the local lab lab"},
 		{command: "run leader-kill", want: "would not be tested"},
 		{command: "up second", want: "would not be tested"},
+		{command: "salvage /var/lib/etcd --dry-run", want: "reads files on this machine"},
 	} {
 		cmd := b.command(append(strings.Fields(c.command), "--inventory", inventory)...)
 		cmd.Env = append(cmd.Env, strings.Fields("ETCDRILL_LAB= ETCDRILL_DRIVER= "+c.variable)...)
 		if said, err := cmd.CombinedOutput(); err == nil || !strings.Contains(string(said), c.want) {
 			t.Errorf("%s %s: %v, and it said: %s", c.variable, c.command, err, said)
 		}
+	}
+
+	said, err := b.command("snapshot", "save", "--cacert", "ca.crt").CombinedOutput()
+	if err == nil || !strings.Contains(string(said), "--cacert is for an existing cluster") {
+		t.Errorf("a save without its --endpoints: %v, and it said: %s", err, said)
 	}
 }

@@ -33,6 +33,9 @@ type Store struct {
 // StoreDoc says what may name a store, for help.
 const StoreDoc = "where backups are kept: a directory on this machine, ssh://HOST/PATH, s3://BUCKET/PREFIX?endpoint=URL; absent: the cluster's own store"
 
+// IsOnHost tells whether a store or a file is named as one on a host of the inventory.
+func IsOnHost(ref string) bool { return strings.HasPrefix(ref, "ssh://") }
+
 // OpenStore is the store of a name: a directory on this machine, ssh://HOST/PATH
 // of the inventory, s3://BUCKET/PREFIX?endpoint=URL&region=REGION, or the lab's
 // own when it is empty. Nothing is read before the store is used.

@@ -14,6 +14,7 @@ import (
 	"github.com/etcdrill/etcdrill/drivers/ssh"
 	"github.com/etcdrill/etcdrill/lab"
 	"github.com/etcdrill/etcdrill/lab/base/exit"
+	"github.com/etcdrill/etcdrill/lab/data/backup"
 )
 
 // ExistingFlags is the heading of the flags for a cluster that a command works on directly.
@@ -154,7 +155,7 @@ func (a *App) findNeedForHosts() string {
 		return CommandName(a.Command)
 	case a.hasTyped("rehearse"):
 		return "--rehearse"
-	case strings.HasPrefix(a.flag("store"), "ssh://"):
+	case backup.IsOnHost(a.flag("store")):
 		return "a store on a host"
 	case strings.Trim(a.flag("member"), "[]") == ssh.Localhost, slices.Contains(a.Existing.Named, ssh.Localhost):
 		return "the member name " + ssh.Localhost

@@ -136,7 +136,7 @@ func (a *App) openLab(ctx context.Context, name string) (*lab.Cluster, error) {
 	if err != nil {
 		return nil, ExplainLab(ctx, drv, name, err)
 	}
-	return c, a.refuseUnusedInventory(c)
+	return c, cmp.Or(a.refuseUnusedInventory(c), a.refuseUnusedAccess(c))
 }
 
 // KeptLabs are the labs that stay, without those of drills that run.

@@ -4,13 +4,13 @@ import (
 	"context"
 	"os"
 	"slices"
-	"strings"
 
 	"github.com/etcdrill/etcdrill/drivers/existing"
 	"github.com/etcdrill/etcdrill/drivers/lifecycle"
 	"github.com/etcdrill/etcdrill/drivers/ssh"
 	"github.com/etcdrill/etcdrill/lab"
 	"github.com/etcdrill/etcdrill/lab/base/exit"
+	"github.com/etcdrill/etcdrill/lab/data/backup"
 )
 
 // --inventory can name an existing cluster, the hosts of a lab, or the host of a store. This file decides which is meant.
@@ -23,7 +23,8 @@ func (a *App) HasTypedInventory() bool {
 // meansExisting is true if --inventory names the cluster that the command is about. A lab that merely exists doesn't count,
 // or its state would pass for that of the hosts. If a lab could be meant as well, it refuses.
 func (a *App) meansExisting(ctx context.Context) (bool, error) {
-	if a.Opened != nil || a.Command == nil || a.Command.Annotations[worksDirectly] == "" || !a.HasTypedInventory() {
+	takesExisting := a.Command != nil && a.Command.Annotations[worksDirectly] != ""
+	if a.Opened != nil || !takesExisting || !a.HasTypedInventory() {
 		return false, nil
 	}
 	kept, err := lifecycle.FindKept(a.Options().Root)
@@ -97,7 +98,7 @@ func (a *App) RefuseRemovalElsewhere() error {
 // SayClusterIsUnused is for a command that needs only files. store is the value of its --store.
 func (a *App) SayClusterIsUnused(store string) {
 	for _, name := range []string{"lab", "endpoints", "inventory"} {
-		findsStore := name == "inventory" && strings.HasPrefix(store, "ssh://")
+		findsStore := name == "inventory" && backup.IsOnHost(store)
 		if a.hasTyped(name) && !findsStore {
 			a.Say("--%s has no effect here: %s works on the files alone, whichever cluster they are from", name, CommandName(a.Command))
 		}
@@ -106,11 +107,22 @@ func (a *App) SayClusterIsUnused(store string) {
 
 // refuseUnusedInventory keeps a command from reporting on a lab when the user believes that it has looked at the hosts.
 func (a *App) refuseUnusedInventory(c *lab.Cluster) error {
-	namesStoreHost := strings.HasPrefix(a.flag("store"), "ssh://")
 	mayNameCopyHosts := a.isRehearsing() || a.hasTyped("like") || a.hasTyped("on")
-	if !a.HasTypedInventory() || c.Driver == ssh.Name || namesStoreHost || mayNameCopyHosts {
+	hasUse := c.Driver == ssh.Name || backup.IsOnHost(a.flag("store")) || mayNameCopyHosts
+	if !a.HasTypedInventory() || hasUse {
 		return nil
 	}
 	return exit.Usagef("this would work on the %s lab %s, not on the hosts of %s", c.Driver, c.ID, a.Inventory).
 		Advise("for the lab, leave out --inventory. For the cluster on those hosts, adopt it first: `etcdrill help drivers`")
+}
+
+// refuseUnusedAccess keeps a lab from standing in for a cluster whose --endpoints or --inventory was forgotten.
+func (a *App) refuseUnusedAccess(c *lab.Cluster) error {
+	for _, name := range []string{"unit", "cacert", "cert", "key", "user", "password-file", "confirm"} {
+		if a.hasTyped(name) && a.isAccessFlag(a.Command, name) && !a.HasTypedInventory() {
+			return exit.Usagef("--%s is for an existing cluster, but this would work on the lab %s", name, c.ID).
+				Advise("for the lab, leave out --%s. Otherwise name the cluster, for example with --inventory", name)
+		}
+	}
+	return nil
 }

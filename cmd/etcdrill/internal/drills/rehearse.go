@@ -99,7 +99,7 @@ be tested.`,
 
 // namesLiveCluster is false if --inventory is needed for the lab's hosts, or for the host that has the snapshots.
 func (a commands) namesLiveCluster(cmd *cobra.Command, t *rehearsal.BackupTest) bool {
-	hasOtherUse := a.Driver == ssh.Name || strings.HasPrefix(cmp.Or(t.Store, t.Source), "ssh://")
+	hasOtherUse := a.Driver == ssh.Name || backup.IsOnHost(cmp.Or(t.Store, t.Source))
 	return cmd.Flags().Changed("endpoints") || a.HasTypedInventory() && !hasOtherUse
 }
 

@@ -19,6 +19,7 @@ import (
 	"github.com/etcdrill/etcdrill/drivers/ssh"
 	"github.com/etcdrill/etcdrill/lab"
 	"github.com/etcdrill/etcdrill/lab/base/exit"
+	"github.com/etcdrill/etcdrill/lab/data/backup"
 	"github.com/etcdrill/etcdrill/lab/drill"
 	"github.com/etcdrill/etcdrill/lab/engine"
 	"github.com/etcdrill/etcdrill/reports"
@@ -188,7 +189,7 @@ func hasStoreOnHost(d *lab.Drill) bool {
 	for step := range d.Each {
 		var args struct{ Store string }
 		text, _ := json.Marshal(step.Args) // the record has them as JSON too
-		if json.Unmarshal(text, &args) == nil && strings.HasPrefix(args.Store, "ssh://") {
+		if json.Unmarshal(text, &args) == nil && backup.IsOnHost(args.Store) {
 			return true
 		}
 	}

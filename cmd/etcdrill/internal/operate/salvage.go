@@ -43,6 +43,10 @@ belong together.`,
 	cmd.Flags().StringVar(&o.Identity, "identity", "", cli.IdentityDoc)
 	dry := cmd.Flags().Bool("dry-run", false, "say what can be salvaged, and keep no snapshot")
 	cmd.RunE = func(cmd *cobra.Command, paths []string) error {
+		if a.HasTypedInventory() {
+			return exit.Usagef("salvage reads files on this machine, not on the hosts of %s", a.Inventory).
+				Advise("copy the files here, and leave out --inventory")
+		}
 		save := saveSalvaged
 		if *dry {
 			save = trySalvage
