@@ -2,12 +2,10 @@ package strace
 
 import (
 	"context"
-	"errors"
+	"fmt"
 	"os"
 	"os/exec"
 	"path/filepath"
-	"strconv"
-	"strings"
 	"testing"
 	"time"
 
@@ -15,44 +13,80 @@ import (
 	"github.com/etcdrill/etcdrill/lab/base/process"
 )
 
-// reportTarget stands in for a strace that never attaches. It writes the pid behind -p into $TRACED_PID.
-const reportTarget = `#!/bin/sh
+// neverAttaches stands in for strace, with the child on which that tests the kernel. It ends both once its target has ended.
+// It writes the pids of the target and of the child into $PROBE_PIDS.
+const neverAttaches = `#!/bin/sh
 while [ "$1" != -p ]; do shift; done
-echo "$2" >"$TRACED_PID.new" && mv "$TRACED_PID.new" "$TRACED_PID"
-exec sleep 5
+sleep 120 2>&- &
+echo "$2 $!" >"$PROBE_PIDS.new" && mv "$PROBE_PIDS.new" "$PROBE_PIDS"
+while [ -e /proc/$2/fd/0 ]; do sleep 0.02; done
+[ "$PROBE_HANGS" ] || kill $!
+wait
 `
 
 func TestAKilledProbeLeavesNoProcess(t *testing.T) {
-	if os.Getenv("TRACED_PID") != "" {
+	if os.Getenv("PROBE_PIDS") != "" {
 		Probe(t.Context())
 		return
 	}
+	pidFile := fakeStrace(t)
+	prober := exec.CommandContext(t.Context(), os.Args[0], "-test.run=^"+t.Name()+"$")
+	testenv.Must(t, prober.Start())
+
+	started := awaitProbe(t, pidFile)
+	_ = prober.Process.Kill()
+	_ = prober.Wait()
+	awaitEnd(t, started)
+}
+
+func TestACancelledProbeLeavesNoProcess(t *testing.T) {
+	pidFile := fakeStrace(t)
+	t.Setenv("PROBE_HANGS", "yes")
+	ctx, cancel := context.WithCancel(t.Context())
+	go Probe(ctx)
+
+	started := awaitProbe(t, pidFile)
+	cancel()
+	awaitEnd(t, started)
+}
+
+func fakeStrace(t *testing.T) (pidFile string) {
+	t.Helper()
 	testenv.NeedsLinux(t, "strace")
 	if NeedsConsent() {
 		t.Skip("strace starts the child itself here")
 	}
 	dir := t.TempDir()
-	pidFile := filepath.Join(dir, "pid")
-	testenv.Must(t, testenv.WriteProgram(filepath.Join(dir, "strace"), []byte(reportTarget), 0o700))
-	prober := exec.CommandContext(t.Context(), os.Args[0], "-test.run=^"+t.Name()+"$")
-	prober.Env = append(os.Environ(), "TRACED_PID="+pidFile, "PATH="+dir+":"+os.Getenv("PATH"))
-	testenv.Must(t, prober.Start())
+	pidFile = filepath.Join(dir, "pids")
+	testenv.Must(t, testenv.WriteProgram(filepath.Join(dir, "strace"), []byte(neverAttaches), 0o700))
+	t.Setenv("PROBE_PIDS", pidFile)
+	t.Setenv("PATH", dir+":"+os.Getenv("PATH"))
+	return pidFile
+}
 
-	var pid int
-	testenv.Until(t, time.Minute, "the probe to start its child", func(context.Context) error {
+func awaitProbe(t *testing.T, pidFile string) []process.Life {
+	t.Helper()
+	started := make([]process.Life, 2)
+	testenv.Until(t, time.Minute, "the probe to start its children", func(context.Context) error {
 		text, err := os.ReadFile(pidFile)
 		if err == nil {
-			pid, err = strconv.Atoi(strings.TrimSpace(string(text)))
+			_, err = fmt.Sscan(string(text), &started[0].PID, &started[1].PID)
 		}
 		return err
 	})
-	started, _, _ := process.State(pid) // If the child has ended by now, it isn't alive below either.
-	_ = prober.Process.Kill()
-	_ = prober.Wait()
+	for i, p := range started {
+		started[i].Started, _, _ = process.State(p.PID) // If it has ended by now, it isn't alive later either.
+	}
+	return started
+}
 
-	testenv.Until(t, 30*time.Second, "the child to end", func(context.Context) error {
-		if (process.Life{PID: pid, Started: started}).Alive() {
-			return errors.New("it still runs")
+func awaitEnd(t *testing.T, all []process.Life) {
+	t.Helper()
+	testenv.Until(t, 30*time.Second, "the probe's children to end", func(context.Context) error {
+		for _, p := range all {
+			if p.Alive() {
+				return fmt.Errorf("process %d still runs", p.PID)
+			}
 		}
 		return nil
 	})

@@ -18,6 +18,7 @@ import (
 	"strings"
 	"sync"
 	"sync/atomic"
+	"syscall"
 	"time"
 
 	"github.com/etcdrill/etcdrill/lab"
@@ -297,7 +298,13 @@ func (t *trace) attach(ctx context.Context, files []string, inject bool) (*strac
 	for _, f := range files {
 		args = append(args, "-P", f)
 	}
-	return startStrace(t.forker, t.life.PID, args, t.env, enter, t.line)
+	return startStrace(t.start, t.life.PID, args, enter, t.line)
+}
+
+func (t *trace) start(tracer *exec.Cmd) error {
+	tracer.Env = t.env
+	tracer.SysProcAttr = process.DieWithParent()
+	return t.forker.Start(tracer)
 }
 
 // answered matches a call that has returned; strace aligns the results.
@@ -316,21 +323,20 @@ func (t *trace) line(s string) {
 	}
 }
 
-func startStrace(f process.Forker, target int, args, env []string, enter func(), line func(string)) (*strace, error) {
+// startStrace needs a start that gives the tracer a process group of its own.
+func startStrace(start func(*exec.Cmd) error, target int, args []string, enter func(), line func(string)) (*strace, error) {
 	path, err := exec.LookPath("strace")
 	if err != nil {
 		return nil, err
 	}
 	s := &strace{cmd: exec.Command(path, args...), target: target, gone: make(chan struct{})}
 	s.cmd.Args[0] = "strace" // its complaints begin with that
-	s.cmd.Env = env
-	s.cmd.SysProcAttr = process.DieWithParent()
 	out, in, err := os.Pipe()
 	if err != nil {
 		return nil, err
 	}
 	s.cmd.Stderr = in
-	err = f.Start(s.cmd)
+	err = start(s.cmd)
 	in.Close()
 	if err != nil {
 		out.Close()
@@ -374,8 +380,13 @@ func (s *strace) wait(ctx context.Context) error {
 // kill ends the tracer at once: its process runs on without a tracer, even
 // if the tracer could not detach (strace 6.1, Linux).
 func (s *strace) kill() {
-	s.cmd.Process.Kill()
-	<-s.gone
+	select {
+	case <-s.gone:
+	default:
+		// At its start, strace tests the kernel on a child, which would wait for ever.
+		_ = syscall.Kill(-s.cmd.Process.Pid, syscall.SIGKILL)
+		<-s.gone
+	}
 }
 
 // verifyTraced returns nil when tracer traces all threads of a process.
@@ -419,9 +430,7 @@ func Probe(ctx context.Context) string {
 	defer child.Wait()
 	defer child.Process.Kill()
 	args := []string{"-p", strconv.Itoa(child.Process.Pid), "-e", "trace=fdatasync", "-e", "inject=fdatasync:delay_enter=1"}
-	fork := process.NewForker()
-	defer close(fork)
-	s, err := startStrace(fork, child.Process.Pid, args, nil, func() {}, func(string) {})
+	s, err := startStrace(startProbe, child.Process.Pid, args, func() {}, func(string) {})
 	if err != nil {
 		return err.Error()
 	}
@@ -430,4 +439,10 @@ func Probe(ctx context.Context) string {
 		return "tracing is not permitted here: " + err.Error()
 	}
 	return ""
+}
+
+// startProbe lets the tracer end with its target. Killed with this process, it could leave a child that no lab's label leads to.
+func startProbe(tracer *exec.Cmd) error {
+	tracer.SysProcAttr = &syscall.SysProcAttr{Setpgid: true}
+	return tracer.Start()
 }
