@@ -19,14 +19,28 @@ var startLine = regexp.MustCompile(`((?:"msg":"|\t)Running: ["\t]|\] Version: v[
 // findStarts returns where each run of a process begins in its log.
 func findStarts(log []byte) (starts []int) {
 	followsFirstLine := false
-	for _, match := range startLine.FindAllSubmatchIndex(log, -1) {
-		isFirstLine := match[2] >= 0
-		if isFirstLine || !followsFirstLine {
-			starts = append(starts, match[0])
+	offset := 0
+	for line := range bytes.Lines(log) {
+		for _, match := range matchStarts(line) {
+			isFirstLine := match[2] >= 0
+			if isFirstLine || !followsFirstLine {
+				starts = append(starts, offset+match[0])
+			}
+			followsFirstLine = isFirstLine
 		}
-		followsFirstLine = isFirstLine
+		offset += len(line)
 	}
 	return starts
+}
+
+// matchStarts skips the lines that startLine can't match. That expression needs seconds for a long log, which count against `within`.
+func matchStarts(line []byte) [][]int {
+	for _, word := range []string{"Running: ", "Version", "version", "peer listeners"} {
+		if bytes.Contains(line, []byte(word)) {
+			return startLine.FindAllSubmatchIndex(line, -1)
+		}
+	}
+	return nil
 }
 
 // hideLabNames removes the lab's name and directories from a log, because they contain the name of the drill.
