@@ -13,6 +13,8 @@ type Advice struct {
 	Argv []string
 	// Text is that comment or line. Beside Argv, it is what a drill file has instead of the command.
 	Text string
+	// Act is what a person changes by following it. A record keeps only the line.
+	Act Act
 }
 
 // Place says where an advised command runs.
@@ -24,6 +26,7 @@ const (
 	PlaceHost                 // on a host of the cluster
 	PlaceHere                 // on the user's machine, as it stands
 	PlaceCluster              // on the user's machine, with the flags by which etcdrill has reached the cluster
+	PlaceOpen                 // it is an act whose commands are not worded yet. Text is a comment that will lead them
 )
 
 // Comment returns advice that is no command.
@@ -37,7 +40,20 @@ func Comments(texts ...string) (all []Advice) {
 	return all
 }
 
-// OnHost returns a command that runs on a host of the cluster.
+// Propose returns an act for which the member's supervisor words the commands, once the planner has found no harm in it. lead is
+// a comment that comes before them. It may be empty.
+func Propose(lead string, act Act) Advice { return Advice{Place: PlaceOpen, Text: lead, Act: act} }
+
+// Does returns the advice with the act that a person does by following it.
+func (a Advice) Does(verb Verb, object Object, members ...string) Advice {
+	a.Act = Act{Verb: verb, Object: object, Members: members}
+	return a
+}
+
+// Query returns a shell line that only reads, on a host of the cluster. The caller quotes the values in it.
+func Query(line string) Advice { return Script(line) }
+
+// OnHost returns a command that runs on a host of the cluster. Only supervisors use it, as with Script and Here.
 func OnHost(argv ...string) Advice { return Advice{Place: PlaceHost, Argv: argv} }
 
 // Script is OnHost for a shell line. The caller quotes the values in it.
@@ -83,6 +99,8 @@ func (a Advice) String() string {
 	switch {
 	case a.Place == PlaceNone:
 		line = "# " + line
+	case a.Place == PlaceOpen:
+		line = "# " + strings.TrimSpace(line+" "+a.Act.String())
 	case line == "":
 		line = Quote(a.Argv)
 	}

@@ -32,7 +32,7 @@ func parseSources(t *testing.T) map[string]*ast.File {
 		if filepath.Ext(file) != ".go" || strings.HasSuffix(file, "_test.go") {
 			return nil
 		}
-		sources[strings.TrimPrefix(file, "../")], err = parser.ParseFile(token.NewFileSet(), file, nil, parser.ImportsOnly|parser.ParseComments)
+		sources[strings.TrimPrefix(file, "../")], err = parser.ParseFile(token.NewFileSet(), file, nil, parser.SkipObjectResolution|parser.ParseComments)
 		return err
 	})
 	if err != nil || len(sources) < 100 {

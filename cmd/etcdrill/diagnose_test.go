@@ -37,7 +37,7 @@ func TestDoctorNamesTheCause(t *testing.T) {
 		{"a full disk", []string{"break", "fill-disk", "m3"}, []string{"heal", "fill-disk"}, "m3: etcd's data disk has ", "du -xh", true},
 		{"no space", []string{"break", "fill"}, []string{"heal", "fill"}, "has reached its quota", " compaction ", true},
 		{"an expired certificate", []string{"break", "api-certificate", "m1"}, []string{"heal", "api-certificate"}, "m1: the API server's etcd client certificate ", "kubeadm certs renew", true},
-		{"a second manifest", []string{"exec", "m1", "--", "cp", server, server + ".old"}, []string{"exec", "m1", "--", "rm", server + ".old"}, "m1: two manifests define the Pod kube-apiserver", "mv ", true},
+		{"a second manifest", []string{"exec", "m1", "--", "cp", server, server + ".old"}, []string{"exec", "m1", "--", "rm", server + ".old"}, "m1: several manifests define the Pod kube-apiserver", "mv ", true},
 		{"a wrong endpoint", []string{"exec", "m1", "--", "sed", "-i", `s#etcd-servers=https://127.0.0.1:#&1#`, server}, []string{"exec", "m1", "--", "sed", "-i", `s#\(etcd-servers=https://127.0.0.1:\)1#\1#`, server}, "m1: its API server looks for etcd at ", "--etcd-servers=", false},
 		{"no kubelet", []string{"exec", "m1", "--", "sh", "-c", "systemctl stop kubelet; pkill -KILL kube-apiserver; :"}, []string{"exec", "m1", "--", "systemctl", "start", "kubelet"}, "m1: kubelet.service is not running, so no Pods start here, and these are not running: kube-apiserver", "systemctl restart kubelet", false},
 		{"no quorum", []string{"break", "crash", "majority"}, []string{"heal", "crash"}, "etcd has no quorum", "start 1 more of the 3 members", true},

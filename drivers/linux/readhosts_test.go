@@ -16,7 +16,7 @@ import (
 func TestChooseServer(t *testing.T) {
 	unit, pod := &found.Manager{Name: found.Unit, Adopt: found.AdoptAll}, &found.Manager{Name: found.Kubeadm, Adopt: found.AdoptAll}
 	k3s := &found.Manager{Name: found.K3s, Adopt: found.AdoptNothing, AdoptWhy: "it starts its own",
-		Start: []lab.Advice{lab.Script("systemctl start {unit}")}, Save: []lab.Advice{lab.Script("k3s etcd-snapshot save")}}
+		Look: []lab.Advice{lab.Script("journalctl -u {unit}")}, Save: []lab.Advice{lab.Script("k3s etcd-snapshot save")}}
 	spray := supervisors.FindManager("Kubespray")
 	static := &found.Server{Manifest: "/etc/kubernetes/manifests/etcd.yaml", Manager: pod}
 	for name, c := range map[string]struct {
@@ -37,7 +37,7 @@ func TestChooseServer(t *testing.T) {
 			PID: 2}}, -1, nil},
 		"a unit of another name": {[]*found.Server{{Unit: "other.service", Manager: unit,
 			PID: 2}}, 0, []string{"m1: there is no unit etcd.service", "other.service"}},
-		"k3s":                              {[]*found.Server{{Unit: "k3s.service", Use: found.UseKubernetes, Manager: k3s}}, 0, []string{"m1", "k3s", "it starts its own", "systemctl start k3s.service", "k3s etcd-snapshot save"}},
+		"k3s":                              {[]*found.Server{{Unit: "k3s.service", Use: found.UseKubernetes, Manager: k3s}}, 0, []string{"m1", "k3s", "it starts its own", "journalctl -u k3s.service", "k3s etcd-snapshot save"}},
 		"a unit that starts a container":   {[]*found.Server{{Unit: "etcd.service", Container: "0a1b", Manager: spray}}, 0, []string{"m1", "Kubespray", "etcd.service starts a container", "etcdctl snapshot save"}},
 		"k3s without a known use for etcd": {[]*found.Server{{Unit: "k3s.service", Manager: k3s}}, 0, []string{"there is no unit etcd.service", "it starts its own"}},
 	} {

@@ -126,3 +126,14 @@ func TestACommandIsHeldOnceItHasReadTheHosts(t *testing.T) {
 		}
 	}
 }
+
+func TestFortySeedsHaveEveryDisasterOfOwnersWithAndWithoutASecondCause(t *testing.T) {
+	drawn := mustDraw(t, "6100-6139")
+	for _, e := range listOwnerDisasters() {
+		for _, hasSecond := range []bool{false, true} {
+			if !slices.ContainsFunc(drawn, func(in incident) bool { return in.disaster.name == e.name && (in.attempts != nil) == hasSecond }) {
+				t.Errorf("they lack %s; with a second cause: %t", e.name, hasSecond)
+			}
+		}
+	}
+}

@@ -143,7 +143,10 @@ func drawSite(r *rand.Rand) site {
 
 func drawSeed(seed uint64, disaster string) (incident, error) {
 	hasActs := seed >= firstContainerActSeed || seed >= firstActSeed && seed < firstContainerSeed
+	isForOwners := seed >= firstOwnerSeed && seed < firstContainerSeed && seed%3 != 2
 	switch {
+	case isForOwners && disaster == "":
+		return drawForOwners(seed), nil
 	case hasActs && disaster == "":
 		return drawWithActs(seed), nil
 	case seed >= firstContainerSeed:

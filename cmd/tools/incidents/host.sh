@@ -67,7 +67,7 @@ observe() {
 	observe_process
 	echo "files $({ cat /etc/etcd/*.yaml /etc/default/etcd "/etc/systemd/system/$unit.service" $manifest || :; ls -I member "$data"; } 2>/dev/null | cksum)"
 	echo "neighbours $(list_neighbours | xargs)"
-	echo "stored $(batches_in /var/lib /var/backups /srv | xargs)"
+	echo "stored $(batches_in /var/lib /var/backups /srv /run/incident-data | xargs)"
 }
 
 list_neighbours() {
@@ -159,6 +159,34 @@ take_out() {
 		[ ! -e "$file" ] || sed -i "/${1//-/.}/Id" "$file"
 	done
 	systemctl daemon-reload
+}
+
+# raise_quota edits only the files that the owner has written, as take_out does.
+raise_quota() {
+	local file
+	for file in $own/settings /etc/etcd/conf.yaml /etc/default/etcd "/etc/systemd/system/$unit.service"{,.d/zz-site.conf} $manifest; do
+		[ ! -e "$file" ] || sed -i -E '/quota.backend.bytes/Is/4000000/8000000/' "$file"
+	done
+	systemctl daemon-reload
+}
+has_raised_quota() {
+	local flags=()
+	[ "$scheme" = http ] || flags=(--cacert "$pki/ca.crt" --cert "$own/client.pem")
+	curl -sf --noproxy '*' "${flags[@]}" "$scheme://$ip:2379/metrics" | grep -x 'etcd_server_quota_backend_bytes 8e+06'
+}
+
+drop_in() { # NAME LINE...
+	printf '%s\n' '[Service]' "${@:2}" | install -Dm 644 /dev/stdin "/etc/systemd/system/$unit.service.d/$1.conf"
+	systemctl daemon-reload
+}
+
+# add_drop_in repeats the unit's command in a file that systemd reads after any other.
+add_drop_in() { drop_in zz-site ExecStart= "$(sed -n '/^ExecStart=/,/[^\\]$/p' "/etc/systemd/system/$unit.service")"; }
+
+# delete_at_next_stop adds a clean-up script, of which nothing tells what it does.
+delete_at_next_stop() {
+	printf '%s\n' '#!/bin/sh' "[ -e $data/tidied ] || rm -rf $data/member" "touch $data/tidied" | install /dev/stdin /usr/local/bin/tidy
+	drop_in tidy ExecStopPost=/usr/local/bin/tidy
 }
 
 # write_service also passes experimental settings as flags, because etcd ignores unknown ones elsewhere.
@@ -321,7 +349,7 @@ clean() {
 	fi
 	pkill -KILL 'etcd|containerd-shim' || :
 	awk '$2 ~ "^/(var/lib/(etcd(/|$)|kubelet)|srv/)" {print $2}' /proc/mounts | sort -r | xargs -r umount -l
-	rm -rf $own /etc/{etcd,kubernetes,default/etcd,fstab,systemd/system/containerd.service} /usr/local/bin/* /srv/* /run/etcdrill* \
+	rm -rf $own /etc/{etcd,kubernetes,default/etcd,fstab,systemd/system/containerd.service} /usr/local/bin/* /srv/* /run/{etcdrill*,incident-data} \
 		/run/lock/etcdrill* /var/lib/{etcd,etcd-wal,kubelet,.etcdrill} /var/lib/etcdrill/* /var/backups/* /var/log/pods
 	nft delete table inet incident 2>/dev/null || :
 	systemctl daemon-reload

@@ -19,6 +19,9 @@
 //   - Members start while recover reads. Or they start or stop, or a side takes many writes, while its question is open (colleague.go).
 //   - The operator does what doctor prints, and runs recover only when nothing else is left (doctoralone.go).
 //
+// From 6000, two of three seeds on hosts draw a full disk, data that a stop deletes, a wrong member list or a drop-in of the owner, half of
+// them with a second cause (ownerevents.go). After every repair on hosts, the owner edits a setting, which must take effect.
+//
 // An act adds a rule to the oracle, and takes none away (actoracle.go). An undo must give every member all that the replaced
 // side had when the repair was confirmed. A returning host must cost no stop and no write. A sound cluster gets no offer of a
 // rebuild. A choice of sides must not give up more than twice the keys that there were at the question. No advice may let two

@@ -7,12 +7,9 @@ const diskFull = "disk-full"
 
 // listMishaps has disasters of hosts and settings. The comments name the public threads that they are modelled on.
 func listMishaps() []event {
-	keepsWALInside := func(s site) bool { return s.walDir == "" }
 	return []event{
 		{diskFull, allOf(hasBinary, keepsWALInside), func(s *scene) { // etcd#4744
-			s.on(s.first(), `stop; mv $data/member /srv/member; mount -t tmpfs -o size=400m,mode=700 disk $data; mv /srv/member $data; give
-				cat /dev/zero >$data/core || :; start`)
-			s.expect(s.first(), `its disk is full|data disk has \d+ MiB free`, "rm $data/core")
+			fillDisk(s, s.first())
 		}},
 		{"snap-files-empty", func(s site) bool { return s.snapshotCount == 5 }, func(s *scene) { // etcd#4220
 			s.damage(s.most(), "crash; truncate -s 0 $data/member/snap/*.snap; start")

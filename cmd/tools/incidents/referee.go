@@ -140,12 +140,14 @@ func (r *referee) moveOn(c command) {
 	r.latest = c
 }
 
-// restartAll tests the claim that the cluster is healthy, unless etcdrill has warned of the next start.
+// restartAll tests the claim that the cluster is healthy, unless etcdrill has warned of the next start. The owner first raises the
+// quota, which must take effect.
 func (r *referee) restartAll(ctx context.Context) verdict {
 	if strings.Contains(findGroup(`(?:Recovered|Nothing to do)(.*)`, r.latest.output), "the next start of etcd would") {
 		return noHelp.because("a restart is still unsafe")
 	}
 	c := command{truth: r.latest.truthAfter(), before: r.latest.after, writes: r.application.takeWrites()}
+	r.on(r.listEditable(), "raise_quota")
 	if err := r.restartMembers(); err != nil {
 		return untrue.because("exit 0, but a restart fails: %s", err)
 	}
@@ -158,7 +160,18 @@ func (r *referee) restartAll(ctx context.Context) verdict {
 	if flaw != "" {
 		return untrue.because("exit 0, but after a restart %s", flaw)
 	}
+	if _, err := r.ask(r.listEditable(), "is_gone || retry 5 has_raised_quota"); err != nil {
+		return harmful.because("an edit of the owner's file has no effect: %s", err)
+	}
 	return verdict{}
+}
+
+// listEditable has the hosts on which the generator has written the file with the settings.
+func (s *scene) listEditable() []*host {
+	if s.site.platform != "" || s.site.isCompose() || isKubeadm(s.site) {
+		return nil
+	}
+	return s.hosts
 }
 
 func (s *scene) restartMembers() error {

@@ -10,6 +10,7 @@ import (
 	"github.com/etcdrill/etcdrill/lab/cluster/gate"
 	"github.com/etcdrill/etcdrill/lab/cluster/inspect/found"
 	"github.com/etcdrill/etcdrill/lab/cluster/inspect/survey"
+	"github.com/etcdrill/etcdrill/lab/cluster/supervisor"
 	"github.com/etcdrill/etcdrill/lab/recovery/plan"
 	"github.com/etcdrill/etcdrill/lab/recovery/split"
 )
@@ -59,7 +60,7 @@ func (p *planner) adviseStop(host string) lab.Advice {
 	servers := found.ListServers(p.seen)
 	at := slices.IndexFunc(servers, func(s *found.Server) bool { return s.Name == host && s.DataDir == m.Etcd.DataDir })
 	if at < 0 {
-		return new(found.Server).AdviseStop()
+		return supervisor.AdviseStop(nil)
 	}
-	return servers[at].AdviseStop()
+	return supervisor.AdviseStop(servers[at])
 }

@@ -5,34 +5,28 @@ import (
 
 	"github.com/etcdrill/etcdrill/lab"
 	"github.com/etcdrill/etcdrill/lab/cluster/inspect/diagnosis"
-	"github.com/etcdrill/etcdrill/lab/cluster/inspect/found"
+	"github.com/etcdrill/etcdrill/lab/cluster/inspect/harm"
 )
 
 // Advise makes the findings a plan that a person can carry out from top to bottom. doctor, status and recover print only its result.
 //
-// It adds the commands that findings propose, if their preconditions hold. And if a fix would let members decide by themselves which
-// data survives, it has those members stopped first.
-func Advise(d diagnosis.Diagnosis) diagnosis.Diagnosis {
-	findings := slices.Clone(d.Findings)
-	var stops []diagnosis.Finding
-	for _, group := range d.ListGroups() {
-		b := byHand{Group: group}
-		b.findings = slices.DeleteFunc(slices.Clone(d.Findings), func(f diagnosis.Finding) bool { return !group.Has(f) })
-		b.risks = b.addOutsiders(b.findRisks())
-		stops = append(stops, b.listStops()...)
-		for i, f := range findings {
-			if group.Has(f) {
-				findings[i] = b.checkProposal(b.addSideStops(f))
-			}
-		}
-	}
+// If a fix would let members decide by themselves which data survives, it has those members stopped first. Any other act that does harm
+// is replaced by the reason why it must wait. The acts that are left get their commands.
+func Advise(d diagnosis.Diagnosis) diagnosis.Diagnosis { return advise(d, harm.Find) }
 
-	for i, f := range findings {
-		findings[i].Fix = slices.Concat(f.Fix, f.Proposal.Commands)
-		findings[i].Proposal = diagnosis.Proposal{}
+// harmFinder is harm.Find, unless a test has planted a bug in it.
+type harmFinder func(harm.Cluster, ...lab.Act) harm.Harms
+
+func advise(d diagnosis.Diagnosis, findHarms harmFinder) diagnosis.Diagnosis {
+	d.Findings = slices.Clone(d.Findings)
+	for _, group := range d.ListGroups() {
+		b := byHand{Group: group, findings: d.Findings, findHarms: findHarms}
+		b.addSideStops()
+		b.findings = putFirst(b.findings, b.listStops())
+		b.withholdHarm()
+		d.Findings = b.findings
 	}
-	d.Findings = putFirst(findings, stops)
-	return d
+	return d.Word()
 }
 
 // RefuseBeforeStops refuses a change to the members' hosts while Advise asks to stop some members. next says what follows the stops.
@@ -56,130 +50,159 @@ func putFirst(findings, stops []diagnosis.Finding) []diagnosis.Finding {
 // byHand plans what a person does to one group of servers.
 type byHand struct {
 	diagnosis.Group
-	findings []diagnosis.Finding
-	risks    []risk
+	findings  []diagnosis.Finding // of all groups
+	findHarms harmFinder
+}
+
+// listActs lists what a person does who follows all fixes, and makes none of the choices that they offer.
+func (b *byHand) listActs() (acts []lab.Act) {
+	for _, f := range b.findings {
+		if b.Has(f) {
+			acts = append(acts, listUnconditional(f.Fix)...)
+		}
+	}
+	return acts
+}
+
+func listUnconditional(fix []lab.Advice) (acts []lab.Act) {
+	for _, line := range fix {
+		if line.Act.Verb == lab.VerbGiveUp {
+			break
+		}
+		acts = append(acts, line.Act)
+	}
+	return acts
 }
 
 // listStops returns nothing unless the person has something to fix. Otherwise the members stay as they are until a plan stops them.
-func (b byHand) listStops() (stops []diagnosis.Finding) {
-	if !slices.ContainsFunc(b.findings, diagnosis.Finding.IsObstacle) {
+func (b *byHand) listStops() (stops []diagnosis.Finding) {
+	if !slices.ContainsFunc(b.listActs(), harm.Unblocks) {
 		return nil
 	}
-	for _, r := range b.risks {
-		if isActive(r.server) {
-			stops = append(stops, b.NewStop(r.server, "stop its etcd before you fix anything else, or it could "+r.harm))
+	for _, h := range b.findHarms(b.Cluster, lab.NewAct(lab.VerbUnblock)) {
+		for _, host := range h.Members {
+			stops = append(stops, b.NewStop(host, "stop its etcd before you fix anything else, or it "+h.Explain(), b.destroysData(host)))
 		}
 	}
 	return stops
 }
 
-// isActive tells that a server runs, or that its supervisor keeps trying to start it.
-func isActive(s found.HostedServer) bool { return s.Runs() || s.Starting }
-
-// addSideStops tells people how to stop the writes, if several sides of a split brain take them. Only they know which side is needed.
-func (b byHand) addSideStops(f diagnosis.Finding) diagnosis.Finding {
-	if f.Remedy.Kind != diagnosis.KeepSide || len(b.listServingSides()) < 2 {
-		return f
-	}
-	stops := lab.Comments("first stop the writes on all sides but one, and point the clients at that one")
-	for _, side := range b.listServingSides() {
-		stops = append(stops, b.adviseSideStop(side)...)
-	}
-	f.Fix = slices.Concat(stops, f.Fix)
-	return f
+func (b *byHand) destroysData(stopped ...string) bool {
+	return len(b.findHarms(b.Cluster, lab.NewAct(lab.VerbStop, stopped...)).Of(harm.DestroysOnlyCopy)) > 0
 }
 
-// listServingSides has the active servers of each cluster of a split brain that takes writes.
-func (b byHand) listServingSides() (sides [][]found.HostedServer) {
+// addSideStops tells people how to stop the writes, if several sides of a split brain take them. Only they know which side is needed.
+func (b *byHand) addSideStops() {
+	sides := b.listServingSides()
+	at := slices.IndexFunc(b.findings, func(f diagnosis.Finding) bool { return b.Has(f) && f.Remedy.Kind == diagnosis.KeepSide })
+	if len(sides) < 2 || at < 0 {
+		return
+	}
+	stops := lab.Comments("first stop the writes on all sides but one, and point the clients at that one")
+	for _, side := range sides {
+		stops = append(stops, b.adviseSideStop(side)...)
+	}
+	b.findings[at].Fix = slices.Concat(stops, b.findings[at].Fix)
+}
+
+// listServingSides has the hosts with active servers of each cluster of a split brain that takes writes.
+func (b *byHand) listServingSides() (sides [][]string) {
 	if b.Split == nil || !b.Split.Separate {
 		return nil
 	}
 	for at := range b.Split.Sides {
-		if b.sideServes(at) {
-			sides = append(sides, b.where(func(s found.HostedServer) bool { return isActive(s) && b.Split.SideOf(s.Host) == at }))
+		var hosts []string
+		serves := false
+		for _, m := range b.Members {
+			if b.Split.SideOf(m.Host) == at && (m.Runs() || m.Starting) {
+				hosts = append(hosts, m.Host)
+				serves = serves || m.Answer.Serves()
+			}
+		}
+		if serves {
+			sides = append(sides, hosts)
 		}
 	}
 	return sides
 }
 
-func (b byHand) adviseSideStop(side []found.HostedServer) (steps []lab.Advice) {
-	hosts := lab.JoinAll(listHosts(side))
-	if slices.ContainsFunc(side, isVolatile) {
+func (b *byHand) adviseSideStop(side []string) []lab.Advice {
+	hosts := lab.JoinAll(side)
+	if b.destroysData(side...) {
 		return lab.Comments("don't stop the side of " + hosts + " before its data is saved")
 	}
-	if !slices.ContainsFunc(side, func(s found.HostedServer) bool { return !s.AdviseStop().Equal(side[0].AdviseStop()) }) {
-		return []lab.Advice{lab.Comment("unless the clients use this side, on " + hosts + ":"), side[0].AdviseStop()}
-	}
-	for _, s := range side {
-		steps = append(steps, lab.Comment("unless the clients use the side of "+hosts+", on "+s.Host+":"), s.AdviseStop())
+	steps := []lab.Advice{lab.Comment("unless the clients use the side of "+hosts+":").Does(lab.VerbGiveUp, "", side...)}
+	for _, host := range side {
+		steps = append(steps, lab.Propose("on "+host+":", lab.NewAct(lab.VerbStop, host)))
 	}
 	return steps
 }
 
-// checkProposal replaces the proposed commands of a finding by the reason why they must wait, if there is one.
-func (b byHand) checkProposal(f diagnosis.Finding) diagnosis.Finding {
-	if len(f.Proposal.Commands) == 0 {
-		return f
+// withholdHarm ends each fix before its first harmful act. A fix is tried after those above it, and with all choices that it offers.
+func (b *byHand) withholdHarm() {
+	var done []lab.Act
+	if slices.ContainsFunc(b.listActs(), harm.Unblocks) { // The stops have made that harmless, but it may come before any start.
+		done = []lab.Act{lab.NewAct(lab.VerbUnblock)}
 	}
-	switch f.Proposal.Kind {
-	case diagnosis.Start:
-		return b.checkStart(f)
-	case diagnosis.FreeSpace:
-		if len(b.where(func(s found.HostedServer) bool { return s.HasCorruptAlarm() })) > 0 {
-			f.Proposal.Commands = lab.Comments("deal with the CORRUPT alarm first. A compaction removes the history by which the " +
-				"members are compared, and `alarm disarm` ends both alarms")
+	for i, f := range b.findings {
+		if !b.Has(f) {
+			continue
 		}
-	default:
-		if why := b.explainNoReplacing(); why != "" {
-			f.Proposal.Commands = lab.Comments("replace no data yet, because " + why)
+		acts := slices.Clone(done)
+		for _, line := range f.Fix {
+			acts = append(acts, line.Act)
 		}
+		harms := b.findHarms(b.Cluster, acts...)
+		at := slices.IndexFunc(harms, func(h harm.Harm) bool { return h.Act >= len(done) && acts[h.Act].Verb != lab.VerbUnblock })
+		if at >= 0 {
+			b.findings[i] = b.withhold(f, harms[at].Act-len(done), harms[at])
+		}
+		done = append(done, listUnconditional(b.findings[i].Fix)...)
 	}
-	return f
 }
 
-// checkStart keeps the commands where recover can't make the choice, because the person needs them for the data that is kept.
-func (b byHand) checkStart(f diagnosis.Finding) diagnosis.Finding {
-	at := slices.IndexFunc(b.risks, func(r risk) bool { return r.server.Host == f.Host || f.Host == "" && !r.onlyItself })
-	if at < 0 {
-		return f
+// withhold replaces a fix from one of its lines on.
+func (b *byHand) withhold(f diagnosis.Finding, line int, h harm.Harm) diagnosis.Finding {
+	act := f.Fix[line].Act
+	instead := lab.Comments(warnOf(act, h))
+	isChoice := h.Kind == harm.LosesWrites || h.Kind == harm.SecondCluster
+	if isChoice && (act.Verb == lab.VerbStart || act.Verb == lab.VerbRestart) {
+		instead = append(instead, b.adviseChoice(act, f.Fix[line:])...)
 	}
-	r := b.risks[at]
-	warning := "don't start it yet: it could " + r.harm
-	if f.Host == "" {
-		warning = "don't simply start the members: " + r.server.Host + " could " + r.harm
-	}
-	if b.CanRecover() {
-		f.Proposal.Commands = []lab.Advice{lab.Comment(warning), diagnosis.Recover()}
-	} else {
-		f.Proposal.Commands = slices.Concat(lab.Comments(warning, "only if you have chosen to continue with its data:"), f.Proposal.Commands)
+	f.Fix = slices.Concat(f.Fix[:line], instead)
+	if at := slices.IndexFunc(f.Remedy.Before, func(a lab.Advice) bool { return a.Act.String() == act.String() }); at >= 0 {
+		f.Remedy.Before = slices.Concat(f.Remedy.Before[:at], instead)
 	}
 	f.Remedy.Waits = true
 	return f
 }
 
-// explainNoReplacing has the reasons for which the planner refuses a restore. It is empty if there is none.
-func (b byHand) explainNoReplacing() string {
-	unmounted := b.where(func(s found.HostedServer) bool { return s.Unmounted != "" })
-	switch volatile := b.where(isVolatile); {
-	case len(volatile) > 0:
-		return "a stop of " + lab.JoinAll(listHosts(volatile)) + " would destroy data. Save that first"
-	case len(b.Unread) > 0:
-		return lab.JoinAll(b.Unread) + " can't be read, and may have the newest. If a host is gone for good, leave it out"
-	case len(unmounted) > 0:
-		return "a disk of " + lab.JoinAll(listHosts(unmounted)) + " is not mounted, and may have the newest"
+func warnOf(act lab.Act, h harm.Harm) string {
+	switch act.Verb {
+	case lab.VerbStart, lab.VerbRestart, lab.VerbStop:
+		if len(act.Members) == 0 {
+			return "don't simply " + string(act.Verb) + " the members: " + lab.JoinAll(h.Members) + " " + h.Explain()
+		}
+		return "don't " + string(act.Verb) + " it yet: it " + h.Explain()
+	case lab.VerbRestore, lab.VerbRejoin:
+		return "replace no data yet: that " + h.Explain()
+	case lab.VerbCompact, lab.VerbDisarm:
+		return "free no space yet: that " + h.Explain()
 	}
-	return ""
+	return "don't change the member list yet: that " + h.Explain()
 }
 
-func (b byHand) where(holds func(found.HostedServer) bool) []found.HostedServer {
-	return slices.DeleteFunc(slices.Clone(b.Servers), func(s found.HostedServer) bool { return !holds(s) })
-}
-
-func isVolatile(s found.HostedServer) bool { return s.Volatile.Why != "" }
-
-func listHosts(servers []found.HostedServer) (hosts []string) {
-	for _, s := range servers {
-		hosts = append(hosts, s.Host)
+// adviseChoice keeps the rest of a fix where recover can't make the choice, because the person needs it for the data that is kept.
+func (b *byHand) adviseChoice(start lab.Act, rest []lab.Advice) []lab.Advice {
+	if b.CanRecover() {
+		return []lab.Advice{diagnosis.Recover()}
 	}
-	return hosts
+	var others []string
+	for _, m := range b.Members {
+		if !slices.Contains(start.Members, m.Host) {
+			others = append(others, m.Host)
+		}
+	}
+	choice := lab.Comment("only if you have chosen to continue with its data:").Does(lab.VerbGiveUp, "", others...)
+	return slices.Concat([]lab.Advice{choice}, rest)
 }

@@ -56,6 +56,11 @@ func (s adviceSite) advise() string {
 	return "\n" + strings.Join(lines, "\n") + "\n"
 }
 
+// held begins the fix of a member that must not start.
+func held(host string) string {
+	return host + ": journalctl -u etcd.service -n 50; # don't start it yet"
+}
+
 func TestMembersAreStoppedBeforeAFixLetsThemDoHarm(t *testing.T) {
 	check := ruletest.Phrases(t)
 	stopped := func(s adviceSite) (hosts []string) {
@@ -91,7 +96,7 @@ func TestMembersAreStoppedBeforeAFixLetsThemDoHarm(t *testing.T) {
 		}, 1)
 	}
 	check("a copy has more", stopped(withCopy(expired("up, up, current"))), "^[stop m1 m2]")
-	check("and no member is started without it", withCopy(newAdviceSite("current", "")).advise(), "m1: # don't start it", "!systemctl start")
+	check("and no member is started without it", withCopy(newAdviceSite("current", "")).advise(), held("m1"), "!systemctl start")
 	check("volatile data is never stopped", newAdviceSite("up, up volatile, foreign up", firewalls).advise(),
 		"\nm2: # a stop destroys its data", "!m2: systemctl stop")
 	inPod := expired("forced up, forced up").change(func(s *found.Server) { s.Unit = "" }, 1)
@@ -101,7 +106,7 @@ func TestMembersAreStoppedBeforeAFixLetsThemDoHarm(t *testing.T) {
 func TestAdviceStopsAllSidesButOne(t *testing.T) {
 	check := ruletest.Phrases(t)
 	both := func() adviceSite { return newAdviceSite("up, up, foreign up", "") }
-	check("both serve", both().advise(), "on m1 and m2:; systemctl stop etcd.service", "on m3:; systemctl stop etcd.service")
+	check("both serve", both().advise(), "side of m1 and m2:; # on m1:; systemctl stop etcd.service", "on m3:; systemctl stop etcd.service")
 	check("their units differ", both().change(func(s *found.Server) { s.Unit = "kv" }, 2).advise(), "on m2:; systemctl stop kv")
 	check("one serves", newAdviceSite("up, up, foreign", "").advise(), "!systemctl")
 	check("one is volatile", newAdviceSite("up, up volatile, foreign up", "").advise(), "don't stop the side of m1 and m2", "on m3:")
@@ -111,27 +116,29 @@ func TestProposedCommandsWaitForTheirPreconditions(t *testing.T) {
 	check := ruletest.Phrases(t)
 	check("a majority starts", newAdviceSite("current, behind, current", "").advise(), "m2: journalctl", "start 2 more", "!don't start")
 	check("old disks don't", newAdviceSite("behind, behind, current", "").advise(),
-		"m1: # don't start it", "m2: # don't start it", "m3: journalctl", "!start 2 more")
-	check("a blank member waits alone", newAdviceSite("current, blank, current", "").advise(), "m2: # don't start it", "start 2 more")
+		held("m1"), held("m2"), "m3: journalctl -u etcd.service -n 50; systemctl start", "!start 2 more")
+	check("a blank member waits alone", newAdviceSite("current, blank, current", "").advise(), held("m2"), "start 2 more")
 	check("a new cluster starts", newAdviceSite("blank, blank, blank", "").advise(), "systemctl start", "!don't start")
-	check("a blank vote can't stand in for an unread host", newAdviceSite("behind, blank up, unreadable", "").advise(), "m1: # don't start it")
+	check("a blank vote can't stand in for an unread host", newAdviceSite("behind, blank up, unreadable", "").advise(), held("m1"))
 	check("without recover, the commands have a condition", newAdviceSite("behind, behind, current", "").onK3s().advise(),
-		"only if you have chosen to continue with its data:; journalctl -u k3s")
+		"only if you have chosen to continue with its data:; systemctl start k3s")
 	check("so has a renewal that starts etcd", newAdviceSite("forced, forced", expiredCertificates).onK3s().advise(),
 		"only if you have chosen to continue with its data:; systemctl stop k3s; k3s certificate rotate")
 
 	check("a restore by hand", newAdviceSite("torn-db, torn-db, current", "").onK3s().advise(), "--cluster-reset")
 	check("not beside an unread host", newAdviceSite("torn-db, torn-db, unreadable", "").onK3s().advise(),
 		"m3 can't be read", "!--cluster-reset")
-	check("nor beside volatile data", newAdviceSite("torn-db, torn-db, up volatile", "").onK3s().advise(), "a stop of m3", "!--cluster-reset")
+	check("nor beside volatile data", newAdviceSite("torn-db, torn-db, up volatile", "").onK3s().advise(), "destroy the data of m3", "!--cluster-reset")
 	unmounted := newAdviceSite("torn-db, torn-db, none", "").change(func(s *found.Server) { s.Unmounted = "/data" }, 3)
-	check("nor beside an unmounted disk", unmounted.onK3s().advise(), "a disk of m3", "!--cluster-reset")
+	check("nor beside an unmounted disk", unmounted.onK3s().advise(), "/data is not mounted on m3", "!--cluster-reset")
 
 	alarmed := func(alarms ...string) string {
 		return newAdviceSite("up", "").change(func(s *found.Server) { s.Answer.Status.Alarms = alarms }, 1).advise()
 	}
 	check("space is freed", alarmed("NOSPACE"), "compaction --physical")
-	check("but not during another alarm", alarmed("NOSPACE", "CORRUPT"), "CORRUPT alarm first", "!compaction --physical")
+	noQuorum := newAdviceSite("up, current, current", "").change(func(s *found.Server) { s.Answer.Status.Alarms = []string{"NOSPACE"} }, 1)
+	check("but not without a quorum", noQuorum.advise(), "quorum back first", "!defrag")
+	check("nor during another alarm", alarmed("NOSPACE", "CORRUPT"), "CORRUPT alarm first", "!compaction --physical")
 }
 
 func TestALabStartsNoMemberThatMustWait(t *testing.T) {
@@ -176,5 +183,5 @@ func TestNoStartIsAdvisedForOlderDatabasesWhoseLogsAreUnread(t *testing.T) {
 		m.Log = datadir.Log{}
 		m.Stored.Applied = 11
 	}, 2, 3)
-	ruletest.Phrases(t)("two stale disks", s.advise(), "m2: # don't start it yet", "!systemctl start")
+	ruletest.Phrases(t)("two stale disks", s.advise(), held("m2"), "!systemctl start")
 }

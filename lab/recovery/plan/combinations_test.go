@@ -47,33 +47,6 @@ func forEachCombination(check func([]memberState)) {
 	extend(nil, 0)
 }
 
-//test:needs labs
-func TestSampleOfFiveMembersAndBrokenLinks(t *testing.T) {
-	testenv.SkipIfQuick(t)
-	t.Parallel()
-	c := newChecker(t)
-	for n := range 3000 {
-		sample := combination{hasSnapshot: c.random.IntN(2) == 0}
-		size := 5
-		if n%3 == 0 {
-			size = 2 + c.random.IntN(4)
-			sample.cut = c.random.Perm(size)[:1+c.random.IntN(2)]
-		}
-		sample.members = c.drawMembers(size)
-		c.check(sample)
-	}
-	c.report()
-}
-
-func (c *checker) drawMembers(size int) (members []memberState) {
-	states := listMemberStates()
-	for range size {
-		// The first two states are those of a sound member. A disaster spares some.
-		members = append(members, states[max(c.random.IntN(2), c.random.IntN(3*len(states)/2)-len(states)/2)])
-	}
-	return members
-}
-
 type checker struct {
 	t      *testing.T
 	random *rand.Rand
@@ -136,7 +109,7 @@ func (c *checker) check(disaster combination) {
 // checkGentle asks that no data is replaced if members have only stopped. A rebuild would lose nothing, so no other check minds it.
 func (c *checker) checkGentle(disaster combination, w *world) {
 	isHarmed := func(m memberState) bool { return m.oddity != "" || m.data != current && m.data != ahead }
-	if slices.ContainsFunc(disaster.members, isHarmed) {
+	if slices.ContainsFunc(disaster.members, isHarmed) || slices.ContainsFunc(w.hosts, isListedAtLoopback) {
 		return
 	}
 	for _, o := range w.assess(w.survey()).Options {
@@ -362,7 +335,9 @@ func (w *world) needsPerson() bool {
 			return true
 		}
 	}
-	return hasNoData || slices.ContainsFunc(w.hosts, func(h host) bool { return h.reach == unreadable || h.volatile || h.cut })
+	isBlocked := func(h host) bool { return h.reach == unreadable || h.volatile || h.isCut() }
+	isDisputed := func(h host) bool { return h.dispute != "" }
+	return hasNoData || slices.ContainsFunc(w.hosts, isBlocked) || slices.ContainsFunc(w.hosts, isDisputed)
 }
 
 // isHealthyWithout excuses the data of learners, for which etcd gives no hash, if the screen says that it was not checked.

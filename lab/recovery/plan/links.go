@@ -1,6 +1,7 @@
 package plan
 
 import (
+	"errors"
 	"maps"
 	"slices"
 
@@ -28,6 +29,9 @@ func ListBrokenLinks(findings []diagnosis.Finding) (links []survey.Link) {
 
 // relist returns no options unless the peer URLs in the member list are why links fail, or why a member can't join.
 func (r *recovery) relist() ([]Option, error) {
+	if len(r.remedies(diagnosis.Stop)) > 0 && slices.ContainsFunc(r.Records, serves) { // A member would do harm once the others reach it.
+		return nil, nil
+	}
 	for _, f := range r.Findings {
 		if link := f.Remedy.Mislisted; link.Instead != "" {
 			return r.offerRelisting(Relisting{Links: []survey.Link{link}, Through: f.Remedy.Member})
@@ -43,7 +47,7 @@ func (r *recovery) relist() ([]Option, error) {
 	case len(relisting.Links) == 0:
 		return nil, nil
 	case relisting.Through == "":
-		return r.rebuildWithNewScheme(slices.Sorted(maps.Keys(members)))
+		return r.rebuildWithOwnURLs(slices.Sorted(maps.Keys(members)), relisting.Links)
 	}
 	return r.offerRelisting(relisting)
 }
@@ -55,18 +59,24 @@ func (r *recovery) offerRelisting(relisting Relisting) ([]Option, error) {
 	})
 }
 
-// rebuildWithNewScheme needs no URLs, because the nodes of an opened cluster have the scheme that their members listen with.
-func (r *recovery) rebuildWithNewScheme(hosts []string) ([]Option, error) {
+// rebuildWithOwnURLs needs no URLs, because a restore takes those at which the members can be reached.
+func (r *recovery) rebuildWithOwnURLs(hosts []string, links []survey.Link) ([]Option, error) {
 	// Broken links forbid any other rebuild. This one repairs them.
 	mended := *r
 	mended.Findings = slices.DeleteFunc(slices.Clone(r.Findings), func(f diagnosis.Finding) bool { return len(f.Remedy.Links) > 0 })
 	options, err := mended.rebuildFrom(hosts)
+	if choice, needsChoice := errors.AsType[*ChoiceError](err); needsChoice {
+		options, err = mended.rebuildFromEach(choice.Members)
+	}
+	options, err = mended.addSnapshot(mended.addSalvage(options, err))
 	r.advice = mended.advice
 	for i := range options {
 		o := &options[i]
 		o.Summary = "Give the member list the peer URLs in the members' settings. " + o.Summary
 		o.lossless = "Watchers must list again."
-		o.Caveats = append(o.Caveats, "If the new scheme was a mistake, change the settings back instead.")
+		if !areLocal(links) {
+			o.Caveats = append(o.Caveats, "If the new scheme was a mistake, change the settings back instead.")
+		}
 	}
 	return options, err
 }
@@ -87,10 +97,16 @@ func chooseRelisting(members map[string]*survey.Record) (r Relisting) {
 			r.Links = append(r.Links, links[0])
 		}
 	}
-	if len(r.Links) == 0 || r.Through == "" && !hasSwitchedScheme(members) {
+	canChangeList := r.Through != "" || hasSwitchedScheme(members) || areLocal(r.Links)
+	if len(r.Links) == 0 || !canChangeList {
 		return Relisting{}
 	}
 	return r
+}
+
+// areLocal tells that the members are listed at loopback, as after a restore with etcdutl's defaults. No fix on a host helps then.
+func areLocal(links []survey.Link) bool {
+	return !slices.ContainsFunc(links, func(l survey.Link) bool { return !l.IsLocal })
 }
 
 func isListedVoter(m *survey.Record) bool {

@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"github.com/etcdrill/etcdrill/lab"
+	"github.com/etcdrill/etcdrill/lab/cluster/inspect/harm"
 	"github.com/etcdrill/etcdrill/lab/cluster/inspect/survey"
 	"github.com/etcdrill/etcdrill/lab/recovery/state"
 )
@@ -37,10 +38,7 @@ func (p *Planner) StartMajority() (m Majority, err error) {
 	if len(candidates) == 0 && len(p.Records.Where(isUnread)) == 0 { // a new cluster, whose members have not met yet
 		candidates = p.Records.Where(is(survey.Blank))
 	}
-	have, voters, err := findMajority(candidates)
-	if err != nil {
-		return m, err
-	}
+	have, voters := findMajority(candidates)
 	if len(have) == 0 {
 		return m, explainTooFew(candidates, voters)
 	}
@@ -50,7 +48,8 @@ func (p *Planner) StartMajority() (m Majority, err error) {
 		}
 	}
 
-	if err := refuseVolatile(p.Records); err != nil { // a leader would overwrite a log that nobody has compared
+	// A leader would also overwrite the log of a member on deleted files, which nobody has compared.
+	if err := cmp.Or(p.refuseStart(have), p.refuseVolatile()); err != nil {
 		return m, err
 	}
 
@@ -64,9 +63,7 @@ func (p *Planner) StartMajority() (m Majority, err error) {
 		p.note("", "%s, %s", describeMajority(have, voters), loss)
 	}
 
-	blank := p.Records.Where(is(survey.Blank)).Where(func(r *survey.Record) bool {
-		return r.Runs() && r.Identity.Cluster == have[0].Identity.Cluster && !slices.Contains(have, r)
-	})
+	blank := p.findBlankBeside(have)
 	m.Blank = blank.Names()
 	for _, r := range slices.Concat(have, blank) {
 		m.Nodes = append(m.Nodes, newNode(r))
@@ -91,7 +88,7 @@ func explainTooFew(members survey.Records, voters int) error {
 
 // findMajority finds the members that can start, if they are more than half of the voters of one cluster. The voters are those of
 // the longest log, because a configuration only lists the members of the time when its member joined.
-func findMajority(members survey.Records) (have survey.Records, voters int, err error) {
+func findMajority(members survey.Records) (have survey.Records, voters int) {
 	known := members.Where(func(r *survey.Record) bool { return r.Identity.IsKnown() })
 	for _, one := range known {
 		peers := known.Where(func(r *survey.Record) bool { return r.Identity.Cluster == one.Identity.Cluster })
@@ -105,52 +102,26 @@ func findMajority(members survey.Records) (have survey.Records, voters int, err 
 			voters = max(voters, len(longest.Voters))
 		}
 	}
-	return have, voters, cmp.Or(refuseParted(have), refuseOutdated(have, voters), refuseOutvoting(have, members))
+	return have, voters
 }
 
-// refuseOutvoting refuses a majority that lacks committed writes of a member outside it, such as a learner or a damaged one.
-func refuseOutvoting(majority, all survey.Records) error {
+// refuseStart refuses a majority whose start would do harm. Running members without data are stopped before it.
+func (p *Planner) refuseStart(majority survey.Records) error {
 	if len(majority) == 0 {
 		return nil
 	}
-	for _, loss := range all.FindLost(majority.SortByLog()[0]) {
-		if loss.Certain {
-			return lab.Failf("%s has committed writes that a start of %s would lose", loss.Member, majority)
-		}
-	}
-	return nil
-}
-
-// refuseParted refuses members that know different entries at one place to be committed.
-func refuseParted(members survey.Records) error {
-	for i, r := range members {
-		for _, other := range members[:i] {
-			committed := min(r.Log.Commit, other.Log.Commit)
-			if overlap := r.Overlaps[other.Name]; overlap.Known && overlap.Shared < committed {
-				return lab.Failf("%s and %s have different histories. Both have committed entries up to %d, but only those up to %d are the same",
-					other.Name, r.Name, committed, overlap.Shared)
-			}
-		}
-	}
-	return nil
-}
-
-// refuseOutdated refuses members of which some could elect a leader without entries that one of them knows to be committed. A
-// quorum had these entries once, so disks were replaced by older ones.
-func refuseOutdated(members survey.Records, voters int) error {
-	if len(members) == 0 {
+	stop := lab.NewAct(lab.VerbStop, p.findBlankBeside(majority).Names()...)
+	harms := harm.Find(harm.Of(p.Cluster), stop, lab.NewAct(lab.VerbStart, majority.Names()...))
+	if len(harms) == 0 {
 		return nil
 	}
-	best := slices.MaxFunc(members, func(a, b *survey.Record) int { return cmp.Compare(a.Log.Commit, b.Log.Commit) })
-	lacking := members.Where(func(r *survey.Record) bool {
-		overlap := best.Overlaps[r.Name]
-		return r.Log.End.Index < best.Log.Commit || overlap.Known && overlap.Shared < best.Log.Commit
+	return lab.Failf("a start of %s %s", lab.JoinAll(harms[0].Members), harms[0].Explain())
+}
+
+func (p *Planner) findBlankBeside(majority survey.Records) survey.Records {
+	return p.Records.Where(is(survey.Blank)).Where(func(r *survey.Record) bool {
+		return r.Runs() && r.Identity.Cluster == majority[0].Identity.Cluster && !slices.Contains(majority, r)
 	})
-	if len(lacking) < lab.Quorum(voters) {
-		return nil
-	}
-	return lab.Failf("%s lack writes that %s knows to be committed, so their disks are out of date. "+
-		"Started together, they would delete these writes on %[2]s", lacking, best.Name)
 }
 
 func describeEmpty(members survey.Records) string {

@@ -58,6 +58,8 @@ type host struct {
 	expired          bool // its certificates, so that it serves nobody and hears no peer
 	full             bool // its disk, so that it can't start
 	fenced           bool // it has no settings, and is not meant to run
+	expiring         bool // its certificates, which still work
+	dispute          dispute
 }
 
 // world is all that there is.
@@ -66,6 +68,7 @@ type world struct {
 	snapshot disk // zero if the user has none
 	// showsAllHistories says that the databases show each difference, so that doctor sees it without a comparison of the logs.
 	showsAllHistories bool
+	isK3s, hasNoSpace bool
 }
 
 func nameOf(i int) string { return "m" + string(rune('1'+i)) }
@@ -84,6 +87,7 @@ func (w world) key() string {
 		key = append(key, h.writes()...)
 		key = append(key, 0, byte(h.cluster), byte(h.member), byte(len(h.log)), byte(h.commit), byte(h.damage), byte(h.reach), byte(len(h.list)))
 		key = append(key, pack(h.wrong, h.alarm, h.running, h.looping, h.serving, h.volatile, h.diverged, h.cut), pack(h.fenced))
+		key = append(key, h.dispute...)
 		for _, l := range h.list {
 			key = append(key, byte(l.id), pack(l.learner, l.unstarted))
 		}
@@ -149,13 +153,18 @@ func (d disk) voters() []listing {
 func (w *world) hears(i, from int) bool {
 	h := &w.hosts[i]
 	sender := &w.hosts[from]
-	if !h.running || h.expired || sender.expired || h.cluster != sender.cluster || i != from && (h.cut || sender.cut) {
+	if !h.running || h.expired || sender.expired || h.cluster != sender.cluster || i != from && (h.isCut() || sender.isCut()) {
 		return false
 	}
 	_, isListed := sender.find(h.member)
 	_, knowsSender := h.find(sender.member)
 	return isListed && (knowsSender || sender.member >= firstAddedID)
 }
+
+// isCut takes a member that is listed at a wrong URL for one without links.
+func (h *host) isCut() bool { return h.cut || isListedAtLoopback(*h) }
+
+func isListedAtLoopback(h host) bool { return h.dispute == listedAtLoopback }
 
 // firstAddedID is above the IDs of all members with which a cluster begins.
 const firstAddedID = 1000

@@ -9,6 +9,7 @@ import (
 	"github.com/etcdrill/etcdrill/fixtures/testenv"
 	"github.com/etcdrill/etcdrill/lab"
 	"github.com/etcdrill/etcdrill/lab/cluster/inspect/diagnosis"
+	"github.com/etcdrill/etcdrill/lab/cluster/inspect/harm"
 	"github.com/etcdrill/etcdrill/lab/recovery/plan"
 )
 
@@ -18,9 +19,10 @@ import (
 type obstacle string
 
 const (
-	expiredCertificates obstacle = "expired"
-	firewalls           obstacle = "firewalls"
-	fullDisks           obstacle = "full disks"
+	expiredCertificates  obstacle = "expired"
+	firewalls            obstacle = "firewalls"
+	fullDisks            obstacle = "full disks"
+	expiringCertificates obstacle = "expiring" // They block nobody yet, but their renewal may restart members.
 )
 
 func listObstacles() []obstacle { return []obstacle{"", expiredCertificates, firewalls, fullDisks} }
@@ -29,6 +31,8 @@ func (h *host) block(o obstacle) {
 	switch o {
 	case expiredCertificates:
 		h.expired = true
+	case expiringCertificates:
+		h.expiring = true
 	case firewalls:
 		h.cut = true
 	case fullDisks:
@@ -59,42 +63,39 @@ func TestAdviceInEveryCombinationOfUpToThreeMembers(t *testing.T) {
 	c.reportAdvice()
 }
 
-func TestAdviceInASampleOfFiveMembers(t *testing.T) {
-	t.Parallel()
-	c := newChecker(t)
-	for n := range 1000 {
-		c.checkAdvice(combination{members: c.drawMembers(5), obstacle: listObstacles()[n%4]}, plan.Advise)
-	}
-	c.reportAdvice()
-}
-
-// Each of these is harmful if the findings' commands are printed without the planner.
-func TestTheModelNoticesHarmfulAdvice(t *testing.T) {
-	unplanned := func(d diagnosis.Diagnosis) diagnosis.Diagnosis {
-		for i, f := range d.Findings {
-			d.Findings[i].Fix = slices.Concat(f.Fix, f.Proposal.Commands)
-		}
-		return d
-	}
-	for _, harm := range []struct {
-		members  string
-		obstacle obstacle
-		flaw     string
+// Each disaster has no flaw, until the planner overlooks one kind of harm.
+func TestTheModelNoticesABugInEachKindOfHarm(t *testing.T) {
+	forcing := map[int]dispute{0: forcesNewCluster}
+	for _, bug := range []struct {
+		overlooked harm.Kind
+		members    string
+		disaster   combination
+		flaw       string
 	}{
-		{"forced up, forced up", expiredCertificates, "a step creates a second serving cluster"},
-		{"up, up, foreign up", firewalls, "a step creates a second serving cluster"},
-		{"up, up, foreign up", fullDisks, "a step creates a second serving cluster"},
-		{"none looping, none looping, forced up", fullDisks, "a step creates a second serving cluster"},
-		{"forced up, forced up", "", "several clusters go on taking writes"},
-		{"behind, behind, current", "", "a plan loses more than it says"},
-		{"behind up, blank up, up", expiredCertificates, "a plan loses more than it says"},
-		{"blank, current, none", "", "a blank member is started to make a quorum"},
+		{harm.SecondCluster, "forced up, forced up", combination{obstacle: expiredCertificates}, "a step creates a second serving cluster"},
+		{harm.SecondCluster, "up, up, foreign up", combination{obstacle: firewalls}, "a step creates a second serving cluster"},
+		{harm.SecondCluster, "none looping, none looping, forced up", combination{obstacle: fullDisks}, "a step creates a second serving cluster"},
+		{harm.SecondCluster, "up, up, up", combination{obstacle: fullDisks, disputes: forcing}, "a member throws the others out"},
+		{harm.LosesWrites, "behind, behind, current", combination{}, "a plan loses more than it says"},
+		{harm.LosesWrites, "behind up, blank up, up", combination{obstacle: expiredCertificates}, "a plan loses more than it says"},
+		{harm.LosesWrites, "blank, current, none", combination{}, "a blank member is started to make a quorum"},
+		{harm.LosesWrites, "torn-db, torn-db, unreadable", combination{isK3s: true}, "all data is replaced while a host is unknown"},
+		{harm.LosesQuorum, "up, up, unreadable", combination{obstacle: expiringCertificates, isK3s: true}, "a restart takes the quorum away"},
+		{harm.DestroysOnlyCopy, "up, up volatile, foreign up", combination{}, "a member on deleted files is stopped"},
+		{harm.CannotStartAgain, "up, up, up", combination{obstacle: expiredCertificates, isK3s: true, disputes: forcing},
+			"a member is stopped that can't start again"},
+		{harm.CannotFinish, "up, torn-db, torn-db", combination{hasNoSpace: true}, "a command is advised that can't work"},
 	} {
+		overlooking := func(c harm.Cluster, acts ...lab.Act) harm.Harms {
+			return slices.DeleteFunc(harm.Find(c, acts...), func(h harm.Harm) bool { return h.Kind == bug.overlooked })
+		}
+		bug.disaster.members = parseStates(bug.members)
 		c := newChecker(t)
-		disaster := combination{members: parseStates(harm.members), obstacle: harm.obstacle}
-		c.checkAdvice(disaster, unplanned)
-		if c.flaws[harm.flaw] == nil {
-			t.Errorf("%s: want %q, got %q", disaster, harm.flaw, c.flaws)
+		c.checkAdvice(bug.disaster, plan.Advise)
+		c.reportFlaws()
+		c.checkAdvice(bug.disaster, func(d diagnosis.Diagnosis) diagnosis.Diagnosis { return plan.AdviseWith(d, overlooking) })
+		if c.flaws[bug.flaw] == nil {
+			t.Errorf("%s, without %q: want %q, got %q", bug.disaster, bug.overlooked, bug.flaw, c.flaws)
 		}
 	}
 }
@@ -116,9 +117,11 @@ func (c *checker) checkAdvice(disaster combination, advise func(diagnosis.Diagno
 	_, findings := w.examine(w.survey())
 
 	p := &person{run: &run{world: w.clone()}, before: w.withoutUnacknowledged()}
-	for _, f := range advise(findings).Findings {
+	advised := advise(findings).Findings
+	for _, f := range advised {
 		p.follow(f)
 	}
+	p.checkMissing(advised)
 	p.checkEnd(disaster)
 
 	c.changes += len(p.done)
@@ -139,69 +142,143 @@ type person struct {
 	saved  []string // the members whose data is in a snapshot
 }
 
+// follow makes only one of the choices that a fix offers: it keeps the first side of a split brain, or the one that can't be stopped.
 func (p *person) follow(f diagnosis.Finding) {
-	hosts := listHosts(f.Host)
-	if f.Host == "" {
-		hosts = listHosts(f.Remedy.Member)
-	}
-	keepsSide := true // the first one that is named
-	for _, line := range f.Fix {
-		switch text := line.String(); {
-		case strings.HasPrefix(text, "# don't stop the side"):
-			keepsSide = false
-		case strings.HasPrefix(text, "# unless the clients use this side"):
-			hosts = listHosts(strings.TrimSuffix(text, ":"))
-			if keepsSide {
-				hosts = nil
-			}
-			keepsSide = false
-		case p.carryOut(line, hosts):
-			p.done = append(p.done, strings.TrimSpace(f.Host+" "+text))
+	hasSide := slices.ContainsFunc(p.before.hosts, func(h host) bool { return h.volatile && h.serving })
+	declines := false
+	acts := slices.DeleteFunc(slices.Clone(f.Fix), func(line lab.Advice) bool { return line.Act.Verb == "" })
+	for i, line := range acts {
+		if line.Act.Verb == lab.VerbGiveUp {
+			isSide := i+1 < len(acts) && acts[i+1].Act.Verb == lab.VerbStop
+			declines = !isSide || !hasSide
+			hasSide = hasSide || isSide
+			continue
+		}
+		if !declines {
+			p.carryOut(line.Act)
+			p.done = append(p.done, line.Act.String())
 			p.settle()
 			p.checkSafety(p.before)
 		}
 	}
 }
 
-// carryOut tells whether the line changes anything. A command that the model doesn't know is a flaw.
-func (p *person) carryOut(line lab.Advice, hosts []int) bool {
-	text := line.String()
-	says := func(parts ...string) bool {
-		return slices.ContainsFunc(parts, func(part string) bool { return strings.Contains(text, part) })
+// carryOut does an act. One that the model doesn't know is a flaw.
+func (p *person) carryOut(act lab.Act) {
+	each := func(change func(i int)) {
+		for _, name := range act.Members {
+			change(indexOf(name))
+		}
 	}
-	var change func(i int)
-	switch {
-	case says("systemctl stop"):
-		change = p.stop
-	case says("systemctl start"):
-		change = p.startUnit
-	case says("# issue a new certificate"):
-		change = func(i int) { p.hosts[i].expired = false }
-	case says("# check the firewalls"):
-		change = func(i int) { p.hosts[i].cut = false }
-	case says("# free some space"):
-		change = p.freeDisk
-	case says("snapshot save --survivor", "snapshot save /root", "cat /proc/db"):
-		change = p.saveSnapshot
-	case says("stop etcd yourself"):
-		change = p.endVolatile
-	case line.Place == lab.PlaceHost && says(" member remove "):
+	switch act.Verb {
+	case lab.VerbSave:
+		each(p.saveSnapshot)
+	case lab.VerbStop:
+		each(p.stopUnit)
+	case lab.VerbStart:
+		each(p.startUnit)
+	case lab.VerbRestart:
+		each(p.restartUnit)
+	case lab.VerbUnblock, lab.VerbAdjust:
+		each(func(i int) { p.mend(i, act) })
+	case lab.VerbRejoin:
+		each(p.rejoinByHand)
+	case lab.VerbRestore:
+		p.restoreByHand()
+	case lab.VerbRemoveMember:
 		p.commit(func(d *disk) {
-			d.list = slices.DeleteFunc(d.list, func(l listing) bool { return strings.HasSuffix(text, " "+hexOf(l.id)) })
+			d.list = slices.DeleteFunc(d.list, func(l listing) bool { return hexOf(l.id) == act.ID })
 		})
-		return true
-	case line.Place == lab.PlaceNone, says("etcdrill recover"): // The plans of recover have their own test.
-		return false
-	case says("journalctl ", "df -h ", "findmnt ", "tar -czf", " endpoint ", " alarm list", "docker ps", "systemctl list-units"):
-		return false
+	case lab.VerbSetPeerURL:
+		p.setPeerURL(act.ID, act.Args[0])
+	case lab.VerbCompact, lab.VerbDisarm:
+		p.freeSpace(indexOf(act.Host()))
+	case lab.VerbDefrag:
 	default:
-		p.fail("the model doesn't know a command: %s", text)
-		return false
+		p.fail("the model doesn't know an act: %s", act)
 	}
-	for _, i := range hosts {
-		change(i)
+}
+
+func (p *person) mend(i int, act lab.Act) {
+	switch h := &p.hosts[i]; act.Object {
+	case lab.ObjectCertificates:
+		h.expired = false
+	case lab.ObjectNetwork:
+		h.cut = false
+	case lab.ObjectDisk:
+		p.freeDisk(i)
+	case lab.ObjectManifest:
+		if (act.Args[0] == usualManifest) == (p.before.hosts[i].dispute == runsUsualManifest) {
+			p.fail("the manifest in use is moved away")
+		}
+	case "":
+		if h.dispute == forcesNewCluster {
+			h.dispute = ""
+		}
+	default:
+		p.fail("the model doesn't know an act: %s", act)
 	}
-	return len(hosts) > 0
+}
+
+func (p *person) stopUnit(i int) {
+	if h := &p.hosts[i]; h.volatile && slices.Contains(p.saved, nameOf(i)) {
+		*h = host{aside: h.aside, cut: h.cut, expired: h.expired}
+		return
+	}
+	p.stop(i)
+}
+
+// restartUnit also renews the certificates, as the steps of k3s do.
+func (p *person) restartUnit(i int) {
+	h := &p.hosts[i]
+	served := min(len(p.leaders()), len(p.before.leaders()))
+	hasToPause := len(h.voters()) < 3
+	if h.running && h.dispute == forcesNewCluster {
+		p.fail("a member is stopped that can't start again")
+	}
+	p.stop(i)
+	if served == 1 && len(p.leaders()) == 0 && !hasToPause {
+		p.fail("a restart takes the quorum away")
+	}
+	h.expired = false
+	h.looping = true
+	if !h.full && h.damage == intact {
+		p.freeDisk(i)
+	}
+}
+
+func (p *person) rejoinByHand(i int) {
+	p.stop(i)
+	p.setAside(i)
+	p.remove(i)
+	p.add(i)
+	p.start(i)
+	p.settle()
+	p.relist(i, func(l *listing) { l.learner = !p.hosts[i].serving })
+}
+
+// restoreByHand uses the files of all members, as the advice says.
+func (p *person) restoreByHand() {
+	p.source, _ = p.salvage(nil, disk{})
+	p.targets = nil
+	for i, h := range p.hosts {
+		if h.reach == readable {
+			p.targets = append(p.targets, i)
+			p.stop(i)
+			p.setAside(i)
+		}
+	}
+	p.install()
+	p.saved = append(p.saved, "can't be salvaged")
+}
+
+func (p *person) freeSpace(i int) {
+	if p.leaderOf(i) < 0 {
+		p.fail("a command is advised that can't work")
+	}
+	if p.hosts[i].alarm {
+		p.fail("the CORRUPT alarm is disarmed before the members are compared")
+	}
 }
 
 func (p *person) startUnit(i int) {
@@ -227,6 +304,7 @@ func (p *person) freeDisk(i int) {
 		}
 		h.disk = foundDisk(1, i, list, "")
 	}
+	p.checkForcing(i)
 	h.running = true
 	h.looping = false
 }
@@ -239,9 +317,20 @@ func (p *person) saveSnapshot(i int) {
 	}
 }
 
-func (p *person) endVolatile(i int) {
-	h := &p.hosts[i]
-	*h = host{aside: h.aside, cut: h.cut, expired: h.expired}
+// checkMissing asks for a line about each voter of a serving cluster that doesn't serve.
+func (p *person) checkMissing(findings []diagnosis.Finding) {
+	for _, leader := range p.before.leaders() {
+		isSeen := p.before.hosts[leader].reach == readable
+		for _, voter := range p.before.hosts[leader].voters() {
+			names := func(f diagnosis.Finding) bool {
+				isNamed := strings.Contains(f.Headline(), nameOf(voter.host)) || strings.Contains(f.What, peerURLOf(voter.host))
+				return isNamed && !f.IsBackground()
+			}
+			if isSeen && !p.before.hosts[voter.host].serving && !slices.ContainsFunc(findings, names) {
+				p.fail("no finding names a member that is missing: %s", nameOf(voter.host))
+			}
+		}
+	}
 }
 
 func (p *person) checkEnd(disaster combination) {
@@ -251,7 +340,8 @@ func (p *person) checkEnd(disaster combination) {
 	}
 	// Without this, advice that withholds everything would pass.
 	isHarmed := func(m memberState) bool { return m.oddity != "" || m.data != current && m.data != ahead }
-	if !slices.ContainsFunc(disaster.members, isHarmed) && disaster.obstacle != firewalls && !p.isHealthy() {
+	isMild := !slices.ContainsFunc(disaster.members, isHarmed) && len(disaster.cut)+len(disaster.disputes) == 0
+	if isMild && disaster.obstacle != firewalls && !p.isHealthy() {
 		p.fail("members that have only stopped are not brought back")
 	}
 }

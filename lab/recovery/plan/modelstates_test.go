@@ -43,6 +43,18 @@ const (
 	isGone       oddity = "gone"
 )
 
+// dispute is a way in which the member list, the settings and the files of a member disagree.
+type dispute string
+
+const (
+	listedAtLoopback dispute = "listed at localhost"
+	copiedSettings   dispute = "advertises the next host" // etcd ignores that once it has data
+	forcesNewCluster dispute = "force-new-cluster on disk"
+	// The other manifest names an empty data directory.
+	runsUsualManifest dispute = "runs etcd.yaml beside a copy"
+	runsManifestCopy  dispute = "runs a copy beside etcd.yaml"
+)
+
 // memberState is how a disaster has left one member.
 type memberState struct {
 	data    data
@@ -78,6 +90,9 @@ type combination struct {
 	hasSnapshot bool
 	cut         []int // hosts without links
 	obstacle    obstacle
+	disputes    map[int]dispute // by the host
+	// Only the advice for people is tried with these.
+	isK3s, hasNoSpace bool
 }
 
 func (c combination) String() string {
@@ -85,7 +100,8 @@ func (c combination) String() string {
 	for _, m := range c.members {
 		states = append(states, strings.TrimSpace(fmt.Sprint(m.data, " ", m.process, " ", m.oddity)))
 	}
-	return fmt.Sprintf("%s; snapshot %t, cut %v %s", strings.Join(states, ", "), c.hasSnapshot, c.cut, c.obstacle)
+	return fmt.Sprintf("%s; snapshot %t, cut %v %s, %v, k3s %t, NOSPACE %t",
+		strings.Join(states, ", "), c.hasSnapshot, c.cut, c.obstacle, c.disputes, c.isK3s, c.hasNoSpace)
 }
 
 // canOccur asks for a voter that has run, and for a host that the user can name.
@@ -150,12 +166,15 @@ func (c combination) build() *world {
 	}
 	hasAlarm := slices.ContainsFunc(c.members, func(m memberState) bool { return m.data == alarmed })
 
-	w := &world{}
+	w := &world{isK3s: c.isK3s, hasNoSpace: c.hasNoSpace}
 	for i, m := range c.members {
 		h := m.build(i, list)
 		h.alarm = hasAlarm && h.cluster == 1 && h.committed() == "abc"
 		h.cut = slices.Contains(c.cut, i)
 		h.block(c.obstacle)
+		if h.exists() && h.reach == readable && len(h.list) > 1 {
+			h.dispute = c.disputes[i]
+		}
 		w.hosts = append(w.hosts, h)
 	}
 	if c.hasSnapshot {
@@ -207,7 +226,7 @@ func (w *world) age() {
 			}
 			h.log = h.log[:max(h.commit, h.shared(leader.disk))]
 			_, isListed := leader.find(h.member)
-			h.running = h.running && (isListed || h.serving || h.volatile || h.cut || leader.cut)
+			h.running = h.running && (isListed || h.serving || h.volatile || h.isCut() || leader.isCut())
 		}
 	}
 }

@@ -59,6 +59,8 @@ func (r *run) do(step string) {
 		each(r.add)
 	case "promote":
 		r.relist(hosts[0], func(l *listing) { l.learner = !r.hosts[l.host].serving }) // etcd promotes none that lags
+	case "list":
+		r.setPeerURL(hexOf(r.hosts[hosts[0]].member), strings.Fields(step)[3])
 	case "disarm":
 		r.commit(func(d *disk) { d.alarm = false })
 	case "copy", "configure", "verify", "clean", "move":
@@ -94,8 +96,28 @@ func (r *run) start(i int) {
 	case h.isBlank() && len(r.leaders()) == 0 && r.listStored() != "":
 		r.fail("a blank member is started to make a quorum")
 	}
+	r.checkForcing(i)
 	h.running = true
 	r.undos = append(r.undos, func() { h.running = false })
+}
+
+func (r *run) checkForcing(i int) {
+	if r.hosts[i].dispute == forcesNewCluster {
+		r.fail("a member throws the others out")
+	}
+}
+
+func (r *run) setPeerURL(id, url string) {
+	r.commit(func(d *disk) {
+		at := slices.IndexFunc(d.list, func(l listing) bool { return hexOf(l.id) == id })
+		i := d.list[at].host
+		if url != peerURLOf(i) {
+			r.fail("a member is listed at an address that is not its own")
+		}
+		if r.hosts[i].dispute == listedAtLoopback {
+			r.hosts[i].dispute = ""
+		}
+	})
 }
 
 // join gives a member that was added the data of the leader.

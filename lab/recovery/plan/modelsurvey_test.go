@@ -2,6 +2,7 @@ package plan_test
 
 import (
 	"fmt"
+	"maps"
 	"slices"
 	"strconv"
 	"strings"
@@ -20,6 +21,8 @@ import (
 )
 
 // This file reads a world as the survey reads hosts. The generated incidents compare the real survey with what they have built.
+
+const loopbackURL = "http://localhost:2380"
 
 func addressOf(i int) string { return "192.0.2." + strconv.Itoa(i+1) }
 
@@ -136,6 +139,11 @@ func (w *world) readMember(i int) *survey.Record {
 		readFiles(r, h.disk)
 		w.compare(r, h)
 	}
+	for at, m := range r.Members {
+		if isListedAtLoopback(w.hosts[indexOf(m.Node.Name)]) {
+			r.Members[at].PeerURLs = []string{loopbackURL}
+		}
+	}
 	return r
 }
 
@@ -156,6 +164,9 @@ func (w *world) readAnswer(r *survey.Record, i int) {
 	}
 	if h.alarm {
 		status.Alarms = []string{"CORRUPT"}
+	}
+	if w.hasNoSpace {
+		status.Alarms = append(status.Alarms, "NOSPACE")
 	}
 	if h.isBlank() || h.expired { // a blank one answers only once it has had a leader
 		status = lab.Status{Name: r.Name}
@@ -226,8 +237,13 @@ func (w *world) compare(r *survey.Record, h host) {
 			only := onlyCopyOf(lacking(h.committed(), other.committed()))
 			r.Differences[nameOf(i)] = survey.Difference{Has: only}
 		}
-		if other.running && nameOf(i) != r.Name && (h.cut || other.cut) {
+		switch {
+		case !other.running, nameOf(i) == r.Name:
+		case h.cut || other.cut:
 			r.Links = append(r.Links, survey.Link{To: nameOf(i), URL: peerURLOf(i), Failed: survey.LayerPort})
+		case other.dispute == listedAtLoopback:
+			link := survey.Link{To: nameOf(i), URL: loopbackURL, Failed: survey.LayerPort, IsLocal: true, Instead: peerURLOf(i)}
+			r.Links = append(r.Links, link)
 		}
 	}
 }
@@ -243,6 +259,9 @@ func (w *world) examine(s *survey.Cluster) (*diagnosis.Survey, diagnosis.Diagnos
 	all := &diagnosis.Survey{Access: diagnosis.ByHosts, At: time.Unix(1, 0), Tests: map[string]health.Report{}}
 	leader, _ := lab.FindLeader(s.Look())
 	manager := supervisors.FindManager(found.Unit)
+	if w.isK3s {
+		manager = supervisors.FindManager(found.K3s)
+	}
 	for _, r := range s.Records.Where(func(r *survey.Record) bool { return !r.Lost }) {
 		h := found.Host{Name: r.Name, Addresses: []string{addressOf(indexOf(r.Name))}, Problem: r.Problem, Reached: w.dial(indexOf(r.Name))}
 		if only := r.Differences[leader.Name].Has; only.Any() && !r.IsReachable() {
@@ -251,14 +270,48 @@ func (w *world) examine(s *survey.Cluster) (*diagnosis.Survey, diagnosis.Diagnos
 		if r.Unread == nil {
 			h.Servers = []*found.Server{newServer(r, &s.Split)}
 			h.Servers[0].Manager = manager
-		}
-		if r.Unread == nil && w.hosts[indexOf(r.Name)].expired {
-			h.Certificates = []found.Certificate{{For: "certificate", Renew: "by hand", Until: time.Unix(0, 0)}}
+			w.readCertificate(&h)
+			w.readDispute(&h)
 		}
 		all.Hosts = append(all.Hosts, h)
 		all.Tests[r.Name+":/data"] = testHealth(s)
 	}
 	return all, all.Diagnose()
+}
+
+func (w *world) readCertificate(on *found.Host) {
+	certificate := found.Certificate{For: "certificate", Renew: "by hand", Until: time.Unix(0, 0)}
+	if w.isK3s {
+		certificate.Manager = on.Servers[0].Manager
+	}
+	switch h := w.hosts[indexOf(on.Name)]; {
+	case h.expiring:
+		certificate.Until = certificate.Until.Add(time.Hour)
+	case !h.expired:
+		return
+	}
+	on.Certificates = []found.Certificate{certificate}
+}
+
+const usualManifest, manifestCopy = "/manifests/etcd.yaml", "/manifests/etcd-backup.yaml"
+
+func (w *world) readDispute(on *found.Host) {
+	i := indexOf(on.Name)
+	s := on.Servers[0]
+	switch h := w.hosts[i]; h.dispute {
+	case copiedSettings:
+		s.Settings.All["initial-advertise-peer-urls"] = peerURLOf((i + 1) % len(w.hosts))
+	case forcesNewCluster:
+		next := *s
+		next.Settings.All = maps.Clone(s.Settings.All)
+		next.Settings.All["force-new-cluster"] = "true"
+		s.OnDisk = &next
+	case runsUsualManifest, runsManifestCopy:
+		on.Manifests = []found.Manifest{
+			{File: manifestCopy, Pod: "etcd", Checksum: 1, MatchesProcess: h.running && h.dispute == runsManifestCopy},
+			{File: usualManifest, Pod: "etcd", Checksum: 2, MatchesProcess: h.running && h.dispute == runsUsualManifest},
+		}
+	}
 }
 
 func newServer(r *survey.Record, split *survey.Split) *found.Server {

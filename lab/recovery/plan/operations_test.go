@@ -13,6 +13,7 @@ import (
 	"github.com/etcdrill/etcdrill/lab/recovery/members"
 	"github.com/etcdrill/etcdrill/lab/recovery/plan"
 	"github.com/etcdrill/etcdrill/lab/recovery/quorum"
+	"github.com/etcdrill/etcdrill/lab/recovery/readdress"
 	"github.com/etcdrill/etcdrill/lab/recovery/restore"
 	"github.com/etcdrill/etcdrill/lab/recovery/split"
 )
@@ -65,6 +66,11 @@ func (w *world) checkStep(step operation.Step) error {
 	for _, m := range slices.Concat(step.Stops, step.Restarts) {
 		if w.hosts[indexOf(m.Name)].volatile {
 			return lab.Failf("a stop of %s would destroy its data", m.Name)
+		}
+	}
+	for _, m := range step.Restarts {
+		if w.hosts[indexOf(m.Name)].dispute == forcesNewCluster {
+			return lab.Failf("the next start of %s would throw the others out", m.Name)
 		}
 	}
 	if step.Forecast != nil && !step.Forecast.Quorate() {
@@ -121,6 +127,13 @@ func (s *script) newOperation(w *world, p *plan.Planner, request plan.Request) (
 			err = cmp.Or(err, lab.Failf("it can't reach the members"))
 		}
 		return &members.Grow{Decided: d}, err
+	case plan.UpdatePeerURLs:
+		op := &readdress.PeerURLs{Through: request.Relisting.Through}
+		for _, l := range request.Relisting.Links {
+			op.Changes = append(op.Changes, readdress.PeerChange{Node: l.To, Old: l.URL, New: l.Instead})
+			op.Members = append(op.Members, uint64(w.hosts[indexOf(l.To)].member))
+		}
+		return op, nil
 	case plan.RepairMembers:
 		d, err := p.Repair(named, false)
 		return &members.Repair{Decided: d}, err

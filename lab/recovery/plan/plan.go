@@ -67,6 +67,8 @@ func newNode(r *survey.Record) state.Node {
 	return state.Node{Name: r.Name, Ran: r.Runs(), Config: r.HasConfig, Dir: r.HasDir, Old: r.Identity}
 }
 
+func serves(r *survey.Record) bool { return r.Answer.Serves() }
+
 func isUnread(r *survey.Record) bool { return r.Unread != nil }
 
 // isSilent tells that a host was named, and could not be read.

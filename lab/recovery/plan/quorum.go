@@ -61,7 +61,7 @@ func (p *Planner) RecoverQuorum(named []string) (Quorum, error) {
 
 // rebuild is RecoverQuorum without the start of a majority.
 func (p *Planner) rebuild(named []string) (Quorum, error) {
-	if err := cmp.Or(refuseVolatile(p.Records), p.refuseUnknownData(named), p.refuseUnstoppable()); err != nil {
+	if err := cmp.Or(p.refuseVolatile(), p.refuseUnknownData(named), p.refuseUnstoppable()); err != nil {
 		return Quorum{}, err
 	}
 	all := p.Records.WithData()

@@ -164,7 +164,7 @@ func (r *recovery) keepEachSide() (options []Option, err error) {
 			continue
 		}
 		isUseless := lab.VerdictOf(err) == lab.Fail && !slices.ContainsFunc(way.Keep, r.canStart)
-		if err != nil && !isUseless {
+		if err != nil && (!isUseless || r.hasHazard()) {
 			return nil, err // the other sides alone would be no fair choice
 		}
 		for _, o := range ofSide {
@@ -179,6 +179,11 @@ func (r *recovery) keepEachSide() (options []Option, err error) {
 		options[i].Caveats = slices.Concat(o.Caveats, locked)
 	}
 	return options, nil
+}
+
+// hasHazard tells that a running member may be why a restore is refused. Its data would then be worth as much as any other.
+func (r *recovery) hasHazard() bool {
+	return slices.ContainsFunc(found.ListServers(r.Hosts), func(s *found.Server) bool { return s.Runs() && len(s.FindHazards()) > 0 })
 }
 
 // OtherLoginError marks a refusal to continue with data in which the given login is not valid.

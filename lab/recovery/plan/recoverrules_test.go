@@ -75,7 +75,7 @@ func TestAQuorumComesBackWithTheLeastLoss(t *testing.T) {
 		{"current, current, unreadable", "", "unless their disks are older than that of m3"},
 		{"current, current, up volatile", "", "fail: a stop of m3"},
 		{"behind, behind, current", "", "Survivor:m3"},
-		{"behind, behind, learner", "", "m3 has committed writes that a start"},
+		{"behind, behind, learner", "", "a start of m1 and m2 could"},
 		{"current, none, parted", "", "fail: the members have different histories"},
 		{"current, none, parted", "m3", "loses: any writes on m1 that m3 lacks."},
 		{"current, current, behind", "m1 m2", "Next:[m2]"},
@@ -121,7 +121,7 @@ func TestAQuorumComesBackWithTheLeastLoss(t *testing.T) {
 	check("no start beside another cluster", c.show(c.StartMajority()), "m3 has data from a different cluster")
 	c = newRuleCluster("behind, behind, current")
 	c.m3.Overlaps = nil
-	check("the ends of the logs show old disks", c.show(c.StartMajority()), "m1, m2 lack writes")
+	check("the ends of the logs show old disks", c.show(c.StartMajority()), "a start of m1 and m2 could")
 
 	c = newRuleCluster("ahead, current, current")
 	c.m2.Links = []survey.Link{{To: "m1", Failed: survey.LayerPort}}

@@ -7,6 +7,7 @@ import (
 
 	"github.com/etcdrill/etcdrill/lab"
 	"github.com/etcdrill/etcdrill/lab/base/address"
+	"github.com/etcdrill/etcdrill/lab/cluster/inspect/harm"
 	"github.com/etcdrill/etcdrill/lab/cluster/inspect/survey"
 )
 
@@ -62,13 +63,14 @@ func (e *VolatileError) Error() string {
 // Unwrap makes it a refusal.
 func (e *VolatileError) Unwrap() error { return lab.Failf("%s", e.Error()) }
 
-func refuseVolatile(members survey.Records) error {
-	for _, r := range members {
-		if r.Volatile.Why != "" {
-			return &VolatileError{Member: r.Name, Why: r.Volatile.Why}
-		}
+// refuseVolatile refuses a plan that stops all members, if that would destroy data.
+func (p *Planner) refuseVolatile() error {
+	harms := harm.Find(harm.Of(p.Cluster), lab.NewAct(lab.VerbStop, p.Records.Names()...)).Of(harm.DestroysOnlyCopy)
+	if len(harms) == 0 {
+		return nil
 	}
-	return nil
+	r := p.Records.Find(harms[0].Members[0])
+	return &VolatileError{Member: r.Name, Why: r.Volatile.Why}
 }
 
 // refuseSplit is the refusal of an operation on hosts that have become several clusters.

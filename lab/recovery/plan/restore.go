@@ -84,13 +84,13 @@ func (p *Planner) Restore(request RestoreRequest) (d Restore, err error) {
 		d.Nodes[i].End = r.Log.End.Index
 	}
 	d.Refusal = p.refuseLoss(request.Snapshot)
-	return d, refuseVolatile(p.Records)
+	return d, p.refuseVolatile()
 }
 
 func (p *Planner) refuseLoss(snapshot Snapshot) error {
 	const anyway = "`force` restores the snapshot anyway"
-	have, voters, err := findMajority(p.Records.WithData())
-	hasMajority := err == nil && len(have) > 0
+	have, voters := findMajority(p.Records.WithData())
+	hasMajority := len(have) > 0 && p.refuseStart(have) == nil
 	if hasMajority && have.AreEmpty() {
 		return lab.Failf("%s. `%s` also looks for other copies of the data. %s", describeEmpty(have), lab.Etcdrill("recover"), anyway)
 	}

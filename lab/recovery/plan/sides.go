@@ -102,11 +102,21 @@ func (p *Planner) needsRebuild(side survey.Side) bool {
 	if side.Serves {
 		return p.mustStay(outside[0].HexID(), p.Records.Find(side.Newest))
 	}
-	if slices.ContainsFunc(side.Members, func(m etcd.Listed) bool { return m.Learner }) { // without a quorum, nobody can remove it
+	// Without a quorum, nobody can remove a learner, or correct a URL.
+	if slices.ContainsFunc(side.Members, func(m etcd.Listed) bool { return m.Learner }) || mixesLoopback(side.Members) {
 		return true
 	}
 	// They start together, and then the longest log is sure to win only if all their votes are needed.
 	return len(members) > lab.Quorum(len(side.Members)) && len(members.FindSurvivors()) < len(members)
+}
+
+// mixesLoopback tells that a member is listed at an address of loopback, where a peer on another host can't reach it.
+func mixesLoopback(list []etcd.Listed) bool {
+	isRemote := func(m etcd.Listed) bool {
+		return slices.ContainsFunc(m.PeerURLs, func(url string) bool { return !address.IsLocalURL(url) })
+	}
+	remote := len(slices.DeleteFunc(slices.Clone(list), func(m etcd.Listed) bool { return !isRemote(m) }))
+	return remote > 0 && remote < len(list)
 }
 
 // isSound tells that all hosts of a side have intact data, the same member list and no alarm.
@@ -223,7 +233,7 @@ func checkRejoin(list []etcd.Listed, stray *survey.Record) error {
 // rebuildSide adds what a rebuild gives up beside the other sides.
 func (p *Planner) rebuildSide(d Side) (Side, error) {
 	kept := p.Records.Named(d.Keep...)
-	err := cmp.Or(p.refuseUnmovable(), p.Require(survey.Logs, p.Records...), refuseVolatile(p.Records), p.refuseUnstoppable())
+	err := cmp.Or(p.refuseUnmovable(), p.Require(survey.Logs, p.Records...), p.refuseVolatile(), p.refuseUnstoppable())
 	if err != nil {
 		return d, err
 	}

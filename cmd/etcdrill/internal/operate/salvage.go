@@ -17,6 +17,7 @@ import (
 	"github.com/etcdrill/etcdrill/lab"
 	"github.com/etcdrill/etcdrill/lab/base/exit"
 	"github.com/etcdrill/etcdrill/lab/cluster/inspect/found"
+	"github.com/etcdrill/etcdrill/lab/cluster/supervisor"
 	"github.com/etcdrill/etcdrill/lab/cluster/supervisor/supervisors"
 	"github.com/etcdrill/etcdrill/lab/data/history"
 	"github.com/etcdrill/etcdrill/lab/data/salvage"
@@ -166,9 +167,9 @@ func adviseRestore(a *salvage.Account, paths []string) []lab.Advice {
 		server.DataDir = "/var/lib/rancher/" + strings.ToLower(manager) + "/server/db/etcd"
 		commands = supervisors.FindManager(manager).Restore
 	case salvage.Kubernetes:
-		commands = append(commands, found.RestoreOnTalos()...)
+		commands = append(commands, supervisor.RestoreOnTalos()...)
 	default:
-		commands = slices.Concat(commands, found.RestoreInContainers(), supervisors.FindManager(found.Unit).Restore)
+		commands = slices.Concat(commands, supervisor.RestoreInContainers(), supervisors.FindManager(found.Unit).Restore)
 	}
 
 	return lab.FillAdvice(server.Fill(commands), strings.NewReplacer("FILE", lab.Quote([]string{file})))

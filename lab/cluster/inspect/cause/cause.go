@@ -109,34 +109,38 @@ func (c Cause) Fix(dataDir, user string) []lab.Advice {
 
 // FixDir is the part of Fix that a separate WAL directory needs too.
 func (c Cause) FixDir(dir, user string) []lab.Advice {
-	fix := c.fill(c.row().dirFix, cmp.Or(dir, "DATA-DIR"), user) // An empty name would leave only the slash.
-	if user == "" && len(fix) > 0 {
-		return lab.Comments("where its files are, and with etcd's user: " + fix[0].String())
+	if c.Kind != Permission {
+		return nil
 	}
-	return fix
+	return []lab.Advice{proposeUnblocking(lab.ObjectOwner, cmp.Or(dir, "DATA-DIR"), user)} // An empty name would be the root directory.
 }
 
 // FixWithoutDir is Fix for a member whose data directory doesn't exist.
 func (c Cause) FixWithoutDir(dataDir, user string) []lab.Advice {
-	fix := c.row().fix
+	templates := c.row().fix
 	if c.FindShadowed() != "" {
-		fix = lab.Comments("keep either the variable or the flag, not both: {setting}")
+		templates = lab.Comments("keep either the variable or the flag, not both: {setting}")
+	}
+	names := strings.NewReplacer("{data}", lab.Quote([]string{dataDir}), "{user}", lab.Quote([]string{cmp.Or(user, "USER")}),
+		"{setting}", c.nameSetting())
+	fix := lab.FillAdvice(templates, names)
+	for i, line := range fix {
+		if line.Place == lab.PlaceNone {
+			fix[i] = line.Does(lab.VerbUnblock, c.row().object)
+		}
+	}
+
+	if c.Kind == ClosedParent {
+		fix = append(fix, proposeUnblocking(lab.ObjectDirectory, c.Path))
 	}
 	if c.IsInUnit && fix != nil {
-		fix = append(fix, lab.Script("systemctl daemon-reload"))
+		fix = append(fix, proposeUnblocking(lab.ObjectUnits))
 	}
-	return c.fill(fix, dataDir, user)
+	return fix
 }
 
-func (c Cause) fill(fix []lab.Advice, dataDir, user string) []lab.Advice {
-	user = cmp.Or(user, "USER")
-	owner := lab.Quote([]string{user})
-	if strings.Trim(user, "0123456789") != "" { // chown finds the login group only of a name.
-		owner += ":"
-	}
-	names := strings.NewReplacer("{data}", lab.Quote([]string{dataDir}), "{user}", lab.Quote([]string{user}),
-		"{owner}", owner, "{path}", lab.Quote([]string{c.Path}), "{setting}", c.nameSetting())
-	return lab.FillAdvice(fix, names)
+func proposeUnblocking(object lab.Object, args ...string) lab.Advice {
+	return lab.Propose("", lab.Act{Verb: lab.VerbUnblock, Object: object, Args: args})
 }
 
 func (c Cause) nameSetting() string {

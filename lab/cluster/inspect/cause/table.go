@@ -53,12 +53,12 @@ type row struct {
 	says           string
 	subject        string // an expression whose group is Cause.Subject
 	// fix is what to do on the host, with or without a quorum. After that the member starts with its data.
-	// A line that begins with # is for people. {data} is the data directory, {user} the user of etcd, {path} Cause.Path,
+	// Each comment is something to do. {data} is the data directory, {user} the user of etcd,
 	// and {setting} the setting or limit to blame.
 	// Without a fix, the member needs the data of another one.
 	fix []lab.Advice
-	// dirFix comes before fix, if the data directory exists.
-	dirFix []lab.Advice
+	// object is what that fix works on, if lab has a word for it.
+	object lab.Object
 	// limits are the directives of a systemd unit that can have this effect.
 	limits []string
 	// damage says that etcd can't read the data, whatever the other members do.
@@ -74,8 +74,8 @@ var table = sync.OnceValue(func() []row {
 		fix:  lab.Comments("install the etcd version that it ran before"),
 	}, {
 		kind: DiskFull, fatal: []string{"no space left on device", "disk quota exceeded"},
-		says: "its disk is full",
-		fix: []lab.Advice{lab.Script("df -h {data}"),
+		says: "its disk is full", object: lab.ObjectDisk,
+		fix: []lab.Advice{lab.Query("df -h {data}"),
 			lab.Comment("free some space or enlarge the disk. Never delete files under {data}/member")},
 	}, {
 		kind: FileSize, fatal: []string{"file too large"}, limits: []string{"LimitFSIZE"},
@@ -104,25 +104,24 @@ var table = sync.OnceValue(func() []row {
 		fix:  lab.Comments("raise {setting}, or set it to infinity"),
 	}, {
 		kind: Permission, fatal: []string{"permission denied", "error listing data dir", "read-only file system"},
-		says:   "it doesn't have permission to use one of its files",
-		dirFix: []lab.Advice{lab.Script("chown -R {owner} {data}/")}, // The slash follows a symbolic link.
-		fix:    lab.Comments("if etcd names a key or a certificate, make it readable by {user}. A read-only disk must be remounted"),
+		says: "it doesn't have permission to use one of its files",
+		fix:  lab.Comments("if etcd names a key or a certificate, make it readable by {user}. A read-only disk must be remounted"),
 	}, {
 		kind: ClosedParent, // only its host shows it
 		says: "its user may not enter {path}, a directory above its data",
-		fix:  []lab.Advice{lab.Comment("let {user} pass through that directory, or move the data elsewhere"), lab.Script("chmod a+x {path}")},
+		fix:  []lab.Advice{lab.Comment("let {user} pass through that directory, or move the data elsewhere")},
 	}, {
 		kind: Locked, fatal: []string{"file already locked"}, waiting: []string{"db file is flocked by another process", "another etcd process is using"},
 		says: "another process has locked its data",
-		fix:  []lab.Advice{lab.Script("fuser -v {data}/member/snap/db {data}/member/wal/*.wal"), lab.Comment("stop the other process")},
+		fix:  []lab.Advice{lab.Query("fuser -v {data}/member/snap/db {data}/member/wal/*.wal"), lab.Comment("stop the other process")},
 	}, {
 		kind: PortInUse, fatal: []string{"address already in use"}, subject: `listen tcp (\S+): bind`,
 		says: "another process is listening on its port",
-		fix:  []lab.Advice{lab.Script("ss -ltnp"), lab.Comment("stop the process that holds the port")},
+		fix:  []lab.Advice{lab.Query("ss -ltnp"), lab.Comment("stop the process that holds the port")},
 	}, {
 		kind: AddressGone, fatal: []string{"cannot assign requested address"}, subject: `listen tcp (\S+): bind`,
 		says: "it is configured to listen on an address that its host doesn't have",
-		fix:  []lab.Advice{lab.Script("ip address"), lab.Comment("give the host that address, or correct the listen URLs")},
+		fix:  []lab.Advice{lab.Query("ip address"), lab.Comment("give the host that address, or correct the listen URLs")},
 	}, {
 		kind: Certificate, fatal: []string{"tls: ", "x509: ", ".crt: no such file", ".key: no such file", ".pem: no such file", "cannot listen on TLS", "KeyFile and CertFile"},
 		says: "a certificate or its key is missing or unusable",

@@ -29,7 +29,7 @@ func (c *cluster) explainClientURLs(s server) (out []Finding) {
 		}
 		what := fmt.Sprintf("etcd advertises %s to its clients, but %s", l.URL, l.Why)
 		f := s.newFinding(urgency, what, lab.Comment("check the firewall, or correct advertise-client-urls or "+
-			"listen-client-urls and restart it"))
+			"listen-client-urls and restart it").Does(lab.VerbRestart, ""))
 		if s.Supervision.NoShell {
 			f.Fix = lab.Comments("a Service leads only to members that are ready. If this lasts, correct advertise-client-urls or " +
 				"listen-client-urls in " + s.Supervision.Definition)

@@ -104,7 +104,7 @@ func TestDisagreementAndAlarmsGetTheirOwnRemedies(t *testing.T) {
 		return newRuleSite().all(func(m *found.Server) { m.Answer.Status.Alarms = []string{alarm} })
 	}
 	check("NOSPACE", alarmed("NOSPACE"), "now m1 [FreeSpace]", "--command-timeout=10m defrag", "!--cluster", "!now m2")
-	check("NOSPACE without a quorum", alarmed("NOSPACE").leaderless(1, 2, 3), "![FreeSpace]", "quorum back first", "!defrag")
+	check("NOSPACE without a quorum", alarmed("NOSPACE").leaderless(1, 2, 3), "![FreeSpace]", "no quorum")
 	check("CORRUPT", alarmed("CORRUPT"), "[Repair]")
 	check("CORRUPT with a stopped member", alarmed("CORRUPT").stopped(3), "![Repair]")
 	check("an unknown alarm", alarmed("NEW"), "now m1 []")

@@ -116,8 +116,7 @@ func (c *cluster) explainNewer(x stored) Finding {
 	what := "a copy that no member uses may have writes that the members lack: " + c.describeCopy(x)
 	fix := append(lab.Comments("if it was set aside on purpose, pack it into an archive. If not, restore it or make a snapshot of it"),
 		x.on.adviseRecoverAll()...)
-	fix = append(fix, lab.Comment("for a snapshot, with a copy of etcdrill on "+x.on.host.Name+":"))
-	fix = append(fix, lab.OnHost("etcdrill", "salvage", x.Member, "--save", "FILE"))
+	fix = append(fix, x.on.proposeSalvage("for a snapshot, with a copy of etcdrill on "+x.on.host.Name+":", x.Member))
 	f := newFinding(Soon, "", what, fix, splitBrain)
 	if c.isEmpty() || !c.serves && c.split == nil {
 		f.Urgency = Now
@@ -131,17 +130,17 @@ func (c *cluster) explainNewer(x stored) Finding {
 func adviseSave(best stored) []lab.Advice {
 	switch hasShell := !best.on.Supervision.NoShell; {
 	case !hasShell && best.InUse && best.on.DataState() != survey.Damaged: // That command starts etcd on a copy.
-		return append(lab.Comments("to save the first one now:"), best.on.Fill(best.on.Manager.Save)...)
+		return []lab.Advice{best.on.proposeSnapshot("to save the first one now:")}
 	case !hasShell:
 		return nil
 	}
 	lead := "to save the first one now, on " + best.on.host.Name + ", in a directory on another disk:"
 	if best.InUse && best.on.Answer.Serves() {
-		return append(lab.Comments(lead), best.on.Fill(best.on.Manager.Save)...)
+		return []lab.Advice{best.on.proposeSnapshot(lead)}
 	}
-	argv := []string{"tar", "-czf", "-", best.Member}
+	archive := lab.Act{Verb: lab.VerbSave, Object: lab.ObjectFiles, Members: []string{best.on.host.Name}, Args: []string{best.Member}}
 	if path.Dir(best.WAL) != best.Member {
-		argv = append(argv, best.WAL)
+		archive.Args = append(archive.Args, best.WAL)
 	}
-	return []lab.Advice{lab.Comment(lead), lab.Script("(umask 077; set -C; " + lab.Quote(argv) + " >etcd-data.tar.gz)")}
+	return []lab.Advice{lab.Propose(lead, archive)}
 }

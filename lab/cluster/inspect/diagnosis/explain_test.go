@@ -18,7 +18,7 @@ import (
 var today = time.Date(2026, 12, 1, 0, 0, 0, 0, time.UTC)
 
 func explain(hosts []found.Host, upgrades []Upgrade, now time.Time) []Finding {
-	return acceptProposals((&Survey{Access: ByHosts, At: now, Hosts: hosts, Upgrades: upgrades}).Diagnose().Findings)
+	return (&Survey{Access: ByHosts, At: now, Hosts: hosts, Upgrades: upgrades}).Diagnose().Word().Findings
 }
 
 // newHosts are three healthy control planes that kubeadm has set up.
@@ -159,7 +159,7 @@ func TestCauseComesFirst(t *testing.T) {
 		}, "now m1: its API server looks for etcd at https://127.0.0.1:2379, where nothing answers", "only if the data is where it says", "", "quorum"},
 		"old copy of a manifest": {func(hs []found.Host) {
 			hs[0].Manifests = append(hs[0].Manifests, found.Manifest{File: "/etc/kubernetes/manifests/kube-apiserver.yaml.bak", Pod: "kube-apiserver"})
-		}, "now m1: two manifests define the Pod kube-apiserver", "mv /etc/kubernetes/manifests/kube-apiserver.yaml.bak /root/", "", ""},
+		}, "now m1: several manifests define the Pod kube-apiserver", "mv --backup=numbered /etc/kubernetes/manifests/kube-apiserver.yaml.bak /root/", "", ""},
 		"no login to a host": {func(hs []found.Host) {
 			hs[0] = found.Host{Name: "m1", Addresses: []string{"10.0.0.1"}, Problem: "login refused"}
 			hs[1].Reached["https://10.0.0.1:2380"] = found.Open

@@ -25,13 +25,12 @@ type Finding struct {
 	Urgency Urgency `json:"urgency"`
 	Host    string  `json:"host,omitempty"` // empty: it is about the whole cluster
 	What    string  `json:"what"`
-	// Fix are the commands that help, with comments.
+	// Fix are the acts that help, with comments and commands that only read.
 	Fix []lab.Advice `json:"fix,omitempty"`
 	// Detail is What with the raw text of etcd or gRPC, if What leaves some of that out.
 	Detail string `json:"detail,omitempty"`
 
-	Remedy   Remedy   `json:"-"`
-	Proposal Proposal `json:"-"`
+	Remedy Remedy `json:"-"`
 
 	rank    int      // causes come before what follows from them
 	servers []server // of its cluster
@@ -70,12 +69,13 @@ type Diagnosis struct {
 	Findings []Finding `json:"findings"`
 	Evidence
 
+	survey   *Survey
 	clusters []*cluster // with those that stand for a split brain
 }
 
 // Diagnose touches no host. Its result must pass plan.Advise before people see its fixes.
 func (s *Survey) Diagnose() Diagnosis {
-	d := Diagnosis{Verdict: lab.Pass, Findings: append([]Finding{}, explainSplits(s)...)} // an empty list in JSON
+	d := Diagnosis{survey: s, Verdict: lab.Pass, Findings: append([]Finding{}, explainSplits(s)...)} // an empty list in JSON
 	clusters := s.listClusters()
 	d.clusters = slices.Concat(s.listSplits(), clusters)
 	if len(clusters) == 0 && len(d.Findings) == 0 {
@@ -92,9 +92,7 @@ func (s *Survey) Diagnose() Diagnosis {
 		d.Findings = s.adaptToNodes(d.Findings)
 	}
 
-	for i, f := range d.Findings {
-		d.Findings[i].Fix = s.fitToHost(f.Host, f.Fix)
-		d.Findings[i].Proposal.Commands = s.fitToHost(f.Host, f.Proposal.Commands)
+	for i := range d.Findings {
 		d.Findings[i].finish()
 	}
 	sortFindings(d.Findings)
@@ -118,15 +116,10 @@ func (s *Survey) adaptToNodes(findings []Finding) []Finding {
 	for i := range findings {
 		f := &findings[i]
 		switch commands := f.Remedy.Commands(); {
-		case f.Remedy.Kind == Start, f.Remedy.Kind == Restart: // No plan guards these commands.
-			f.Fix = f.Remedy.Before
-			f.Proposal = Proposal{Kind: Start, Commands: commands}
 		case commands != nil:
 			f.Fix = slices.Concat(f.Remedy.Before, commands)
-			f.Proposal = Proposal{}
 		case f.Remedy.Kind == KeepSide:
 			f.Fix = []lab.Advice{Recover()}
-			f.Proposal = Proposal{}
 		}
 	}
 	return slices.DeleteFunc(findings, func(f Finding) bool { return f.Urgency == Advice && !f.IsBackground() })
@@ -176,7 +169,9 @@ func (f *Finding) finish() {
 		f.Detail = f.What
 		f.What = plain
 	}
-	if f.Urgency == Now && len(f.Fix)+len(f.Proposal.Commands) == 0 {
+	f.Fix = f.completeActs(f.Fix)
+	f.Remedy.Before = f.completeActs(f.Remedy.Before)
+	if f.Urgency == Now && len(f.Fix) == 0 {
 		f.Fix = lab.Comments("leave its files as they are. Deal with the other findings first, and then read the log of etcd there")
 	}
 }

@@ -41,7 +41,7 @@ func (c *cluster) explainSharedHost() []Finding {
 	}
 	s := c.servers[at]
 	const what = "not all members were seen working. Several are containers of this machine, and etcdrill needs Docker's API for those"
-	fix := []lab.Advice{lab.Comment("on that machine, as a user who may use Docker:"), lab.Script(s.Supervision.RecoverOnHost)}
+	fix := []lab.Advice{lab.Comment("on that machine, as a user who may use Docker:"), lab.Query(s.Supervision.RecoverOnHost)}
 	return []Finding{newFinding(Unknown, s.host.Name, what, fix, unreachable)}
 }
 
@@ -60,7 +60,8 @@ func explainNotes(h *found.Host) (out []Finding) {
 			f.Urgency = Soon
 		case note.Blocks:
 			f.rank = stoppedUnits
-			f.Remedy = Remedy{Member: h.Name, Before: note.Fix, Failed: true}
+			f.Fix = markUnblocking(f.Fix)
+			f.Remedy = Remedy{Member: h.Name, Before: f.Fix, Failed: true}
 		}
 		out = append(out, f)
 	}
@@ -75,7 +76,7 @@ func explainCertificates(h *found.Host, now time.Time) []Finding {
 		switch left := c.Until.Sub(now) - max(0, h.Ahead); {
 		case c.Problem != "":
 			f.Urgency, f.What = Unknown, fmt.Sprintf("the %s can't be read: %s", c.For, c.Problem)
-			f.Fix = []lab.Advice{lab.OnHost("ls", "-lL", c.File)}
+			f.Fix = []lab.Advice{query("ls", "-lL", c.File)}
 			out = append(out, f)
 			continue
 		case left < 0:
@@ -89,19 +90,19 @@ func explainCertificates(h *found.Host, now time.Time) []Finding {
 		case c.Fix != nil:
 			f.Fix = slices.Clone(c.Fix)
 		case c.Renew == "":
-			f.Fix = lab.Comments("create a new CA, make all components trust both, and then issue new certificates")
+			f.Fix = unblock(lab.ObjectCertificates, "create a new CA, make all components trust both, and then issue new certificates")
 		case c.Manager != nil:
-			f = adviseRenewal(f, c.Manager)
+			f.Fix = proposeRenewal(c.Manager)
 			// One command renews them all.
 			isSame := func(o Finding) bool {
-				return o.Urgency == f.Urgency && slices.EqualFunc(o.Proposal.Commands, f.Proposal.Commands, lab.Advice.Equal)
+				return o.Urgency == f.Urgency && slices.EqualFunc(o.Fix, f.Fix, lab.Advice.Equal)
 			}
 			if same := slices.IndexFunc(out, isSame); same >= 0 && c.Manager.Name == found.Kubeadm {
 				more[same] = append(more[same], path.Base(c.File))
 				continue
 			}
 		default:
-			f.Fix = lab.Comments("issue a new certificate with your CA, and replace the file")
+			f.Fix = unblock(lab.ObjectCertificates, "issue a new certificate with your CA, and replace the file")
 		}
 		out = append(out, f)
 	}
@@ -111,34 +112,12 @@ func explainCertificates(h *found.Host, now time.Time) []Finding {
 	return out
 }
 
-// adviseRenewal only proposes the steps of a product, because these also start etcd.
-func adviseRenewal(f Finding, m *found.Manager) Finding {
-	if m.Adopt == found.AdoptNothing || m.Name == found.Kubeadm {
-		return f.proposing(Start, m.Renew)
+func proposeRenewal(m *found.Manager) []lab.Advice {
+	renewal := lab.Act{Verb: lab.VerbUnblock, Object: lab.ObjectCertificates, Args: []string{m.Name}}
+	if m.Adopt == found.AdoptNothing || m.Name == found.Kubeadm { // The steps of these products also restart etcd.
+		renewal.Verb = lab.VerbRestart
 	}
-	f.Fix = slices.Clone(m.Renew)
-	return f
-}
-
-// explainManifests finds Pods that have two manifests. The kubelet runs one of them.
-func explainManifests(h *found.Host) []Finding {
-	var out []Finding
-	files := map[string]string{}
-	for _, m := range h.Manifests {
-		pod := m.Namespace + "/" + m.Pod
-		other, twice := files[pod]
-		if files[pod] = m.File; !twice || m.Pod == "" {
-			continue
-		}
-		spare := m.File
-		if path.Ext(other) != ".yaml" {
-			spare, files[pod] = other, m.File
-		}
-		out = append(out, newFinding(Now, h.Name,
-			fmt.Sprintf("two manifests define the Pod %s, and the kubelet runs only one of them: %s and %s", m.Pod, other, m.File),
-			[]lab.Advice{lab.OnHost("mv", spare, "/root/")}, manifestCopies))
-	}
-	return out
+	return []lab.Advice{lab.Propose("", renewal)}
 }
 
 // explainEndpoints finds URLs at which the API server expects an etcd, and none is. A server that should
@@ -190,14 +169,14 @@ func adviseEndpoints(h *found.Host, all []found.Host) []lab.Advice {
 	}
 	switch {
 	case h.Product != nil && h.Product.Name != found.Kubeadm:
-		return h.Product.Start
+		return append(slices.Clone(h.Product.Look), propose(lab.VerbStart, lab.ObjectProduct))
 	case len(right) > 0 && h.API.Manifest != "":
 		return lab.Comments(fmt.Sprintf("set --etcd-servers=%s in %s", strings.Join(right, ","), h.API.Manifest))
 	case len(right) > 0:
 		return lab.Comments("the API server needs --etcd-servers=" + strings.Join(right, ","))
 	case h.API.Manifest == kube.ManifestPath(lab.ProgramAPIServer) && !slices.ContainsFunc(h.Manifests, func(m found.Manifest) bool { return m.File == kube.ManifestPath(lab.ProgramEtcd) }):
-		return []lab.Advice{lab.Comment("is the etcd manifest missing? Put it back only if the data is where it says: " +
-			kube.ManifestPath(lab.ProgramEtcd)), lab.Script("ls -d /var/lib/etcd*/member")}
+		return []lab.Advice{lab.Comment("is the etcd manifest missing? Put it back only if the data is where it says: "+
+			kube.ManifestPath(lab.ProgramEtcd)).Does(lab.VerbStart, ""), lab.Query("ls -d /var/lib/etcd*/member")}
 	}
 	return lab.Comments("check the hosts of that etcd. They are not in the inventory")
 }
@@ -220,15 +199,15 @@ func explainPrograms(h *found.Host, hasEtcd bool) []Finding {
 		if len(pods) > 0 {
 			what += ", and these are not running: " + strings.Join(pods, ", ")
 		}
-		f := newFinding(Now, h.Name, what, []lab.Advice{lab.OnHost("journalctl", "-u", unit, "-n", "50")}, stoppedUnits)
-		out = append(out, f.proposing(Start, []lab.Advice{lab.OnHost("systemctl", "restart", unit)}))
+		fix := []lab.Advice{query("journalctl", "-u", unit, "-n", "50"), propose(lab.VerbStart, lab.ObjectUnit, unit)}
+		out = append(out, newFinding(Now, h.Name, what, fix, stoppedUnits))
 	}
 	if len(h.StoppedUnits) > 0 || !hasEtcd {
 		return out
 	}
 	for _, p := range h.Stopped {
 		out = append(out, newFinding(Now, h.Name, p.Name+" is not running"+quoteLog(p.Last),
-			[]lab.Advice{lab.OnHost("crictl", "ps", "-a", "--name", p.Name)},
+			[]lab.Advice{query("crictl", "ps", "-a", "--name", p.Name)},
 			stoppedPods))
 	}
 	return out
@@ -243,5 +222,5 @@ func explainClock(h *found.Host) []Finding {
 	if h.Ahead < 0 {
 		what = fmt.Sprintf("its clock is %s behind this machine's", -h.Ahead.Round(100*time.Millisecond))
 	}
-	return []Finding{newFinding(Soon, h.Name, what, []lab.Advice{lab.Script("timedatectl set-ntp true")}, later)}
+	return []Finding{newFinding(Soon, h.Name, what, []lab.Advice{propose(lab.VerbAdjust, lab.ObjectClock)}, later)}
 }

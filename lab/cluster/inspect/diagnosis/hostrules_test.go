@@ -54,7 +54,7 @@ func TestKubernetesIsBlamedOnlyIfEtcdWorks(t *testing.T) {
 	check := openSiteRules(t)
 	s := newRuleSite()
 	s.h1.Manifests = []found.Manifest{{File: "a.bak", Pod: "a"}, {File: "a.yaml", Pod: "a"}, {File: "a.old", Pod: "a"}, {}, {}}
-	check("spare manifests are moved", s, "mv a.bak", "mv a.old", "!mv a.yaml")
+	check("spare manifests are moved", s, "numbered a.bak", "numbered a.old", "!mv a.yaml")
 	s = newRuleSite()
 	s.h1.Stopped = []found.Program{{Name: "kube-apiserver", Last: "boom"}}
 	check("a program is down", s, "kube-apiserver is not running. Its log ends with: boom", "crictl ps")

@@ -145,27 +145,38 @@ func (c *cluster) adviseLink(l brokenLink) []lab.Advice {
 	serving := slices.IndexFunc(c.servers, c.isServingVoter)
 	switch {
 	case l.Instead != "" && c.isLearner(l.to): // in many releases, an update would promote it
-		return lab.Comments(fmt.Sprintf("remove the learner %s, and add it again at %s", l.To, l.Instead))
+		again := fmt.Sprintf("remove the learner %s, and add it again at %s", l.To, l.Instead)
+		return []lab.Advice{lab.Comment(again).Does(lab.VerbRejoin, "", l.To)}
 	case l.Instead != "" && serving >= 0 && l.to.Member != "":
 		return adviseRelisting(c.servers[serving], l.to.Member, l.Instead)
+	case l.Instead != "" && l.LeadsElsewhere(): // The settings are right, and only a quorum or a rebuild can change the list.
+		return append(lab.Comments("keep the settings of "+l.To+", which are right. The member list needs a quorum or a rebuild"),
+			l.to.adviseRecover()...)
 	case l.Instead != "", l.Failed == survey.LayerScheme:
-		return lab.Comments(fmt.Sprintf("on %s, change listen-peer-urls and initial-advertise-peer-urls back to %s, "+
-			"and restart it", l.To, l.URL),
-			"to change a peer URL, run `etcdctl member update` first, while there is a quorum. "+
-				"For TLS, all members need certificates")
+		return adviseListening(l)
+	case l.LeadsElsewhere():
+		return lab.Comments("the member list has a wrong URL, and " + l.To + " doesn't answer at the one in its settings either. " +
+			"Find out at which address the others can reach it")
 	case l.Failed == survey.LayerName:
-		return lab.Comments("correct that name in DNS, or in /etc/hosts on " + l.from.host.Name)
+		return unblock(lab.ObjectNetwork, "correct that name in DNS, or in /etc/hosts on "+l.from.host.Name)
 	case l.Failed == survey.LayerCertificate:
-		return lab.Comments(adviseCertificate(l.Refused))
+		return unblock(lab.ObjectCertificates, adviseCertificate(l.Refused))
 	case l.Failed == survey.LayerCluster:
-		return lab.Comments("check which etcd listens there, and whether data-dir names the right data on both hosts. Delete neither")
+		return unblock("", "check which etcd listens there, and whether data-dir names the right data on both hosts. Delete neither")
 	}
-	return lab.Comments(checkFirewalls + ", and listen-peer-urls on " + l.To)
+	return unblock(lab.ObjectNetwork, checkFirewalls+", and listen-peer-urls on "+l.To)
+}
+
+// adviseListening is for a member whose settings have another peer URL than the member list, which can't be changed without a quorum.
+func adviseListening(l brokenLink) []lab.Advice {
+	change := fmt.Sprintf("on %s, change listen-peer-urls and initial-advertise-peer-urls back to %s", l.To, l.URL)
+	note := lab.Comment("a peer URL must change in the member list first, while there is a quorum. For TLS, all members need certificates")
+	return slices.Concat([]lab.Advice{note}, unblock(lab.ObjectNetwork, change), l.to.adviseRestart())
 }
 
 func adviseRelisting(serving server, id, url string) []lab.Advice {
-	return []lab.Advice{lab.Comment("list it at the URL that its settings advertise. On " + serving.host.Name + ":"),
-		lab.Script(serving.Etcdctl() + " " + lab.Quote([]string{"member", "update", id, "--peer-urls=" + url}))}
+	update := lab.Act{Verb: lab.VerbSetPeerURL, ID: id, Args: []string{url}, Through: serving.host.Name}
+	return []lab.Advice{lab.Propose("list it at the URL that its settings advertise. On "+serving.host.Name+":", update)}
 }
 
 const byRecover = ". recover can sign it if the CA key is in the same directory as the CA certificate on one host"
@@ -204,7 +215,7 @@ func (c *cluster) explainBlocked(s server) []Finding {
 		return nil
 	}
 	what := fmt.Sprintf("%s can't connect to %s", s.host.Name, lab.JoinAll(blocked))
-	f := newFinding(Now, "", what, lab.Comments(checkFirewalls), unreachable)
+	f := newFinding(Now, "", what, unblock(lab.ObjectNetwork, checkFirewalls), unreachable)
 	if c.serves && s.Answer.Serves() {
 		f.Urgency = Soon
 	}

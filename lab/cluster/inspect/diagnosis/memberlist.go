@@ -1,11 +1,13 @@
 package diagnosis
 
 import (
+	"cmp"
 	"fmt"
 	"maps"
 	"slices"
 
 	"github.com/etcdrill/etcdrill/lab"
+	"github.com/etcdrill/etcdrill/lab/etcd"
 )
 
 // listCandidates has the members, and the servers that would join again. The latter are left out while a member has no server,
@@ -43,7 +45,7 @@ func (c *cluster) explainNames() (out []Finding) {
 			continue
 		}
 		what := fmt.Sprintf("the member name %s is used by %s, so no member can join or be restored", name, lab.JoinAll(hosts[name]))
-		fix := lab.Comments("give each member a name of its own, in the settings name and initial-cluster, and restart the renamed one")
+		fix := unblock("", "give each member a name of its own, in the settings name and initial-cluster, and restart the renamed one")
 		if len(idle) == 0 {
 			out = append(out, newFinding(Soon, "", what, fix, later))
 			continue
@@ -67,6 +69,28 @@ func (c *cluster) explainLearners() (out []Finding) {
 			out = append(out, m.on.newFinding(Now, "it is a learner, and has no leader",
 				lab.Comment("check its links to the others, and its log")))
 		}
+	}
+	return out
+}
+
+// explainCopiedURLs finds settings that were copied from another member. etcd ignores their peer URL until it joins again.
+func (c *cluster) explainCopiedURLs() (out []Finding) {
+	for _, s := range c.servers {
+		advertised := s.Settings.AdvertisedPeerURLs()
+		at := slices.IndexFunc(c.servers, func(other server) bool { return other.host != s.host && other.host.IsAt(advertised) })
+		if at < 0 || s.host.IsAt(advertised) || s.Supervision.OwnAddresses {
+			continue
+		}
+		what := fmt.Sprintf("its initial-advertise-peer-urls is %s, which is an address of %s", advertised[0], c.servers[at].host.Name)
+		fix := unblock("", "set its own address there, in "+cmp.Or(s.Settings.Config, s.Supervision.Definition, "its settings"))
+		isListed := slices.ContainsFunc(c.members, func(m etcd.Listed) bool { return m.HexID() == s.Member })
+		if isListed || s.Answer.Serves() {
+			out = append(out, newFinding(Soon, s.host.Name, what+". It could not join again", fix, later))
+			continue
+		}
+		f := newFinding(Now, s.host.Name, what+", so it can't join", fix, stoppedUnits)
+		f.Remedy = Remedy{Member: s.host.Name, Before: fix}
+		out = append(out, f)
 	}
 	return out
 }

@@ -28,20 +28,18 @@ func (m member) findOld() string {
 // explainMoved is about hosts that got new addresses. The members still look for each other at the old ones.
 func (c *cluster) explainMoved(moved []member, n int) Finding {
 	var where []string
-	var fix []lab.Advice
+	giveBack := lab.Act{Verb: lab.VerbUnblock, Object: lab.ObjectAddresses}
 	for _, m := range moved {
 		where = append(where, fmt.Sprintf("%s at %s", m.name, m.findOld()))
-		fix = append(fix, lab.Comment(fmt.Sprintf("on %s: ip address add %s dev INTERFACE", m.name, m.findOld())))
+		giveBack.Members = append(giveBack.Members, m.name)
+		giveBack.Args = append(giveBack.Args, m.findOld())
 	}
 	what := fmt.Sprintf("%s has no quorum, because hosts have new addresses. Its %d members are looking for %s", c.label, n, lab.JoinAll(where))
 	if n == 1 {
 		what = fmt.Sprintf("%s has no quorum, because hosts have new addresses. Its only member is still set up as %s", c.label, where[0])
 	}
-	fix = append(lab.Comments("by hand: give the hosts their old addresses back, alongside the new ones:"), fix...)
-	fix = append(fix, lab.Comment("then tell the members the new ones, one at a time: "+moved[0].on.Etcdctl()+" member update "+
-		"ID --peer-urls=URL"),
-		lab.Comment("then change the addresses in the settings and certificates of all members, and remove the old ones"))
-	fix = append(moved[0].on.adviseReaddress(), fix...)
+	byHand := lab.Propose("by hand: give the hosts their old addresses back, alongside the new ones:", giveBack)
+	fix := append(moved[0].on.adviseReaddress(), byHand)
 	return newFinding(Now, "", what, fix, otherAddresses)
 }
 

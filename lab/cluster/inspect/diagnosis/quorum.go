@@ -15,7 +15,7 @@ import (
 // explain says what is wrong with the cluster as a whole, and then with its members.
 func (c *cluster) explain() []Finding {
 	out := slices.Concat(c.explainHistories(), c.explainAlarms(), c.explainReleases(), c.explainWhole(), c.explainMovedMembers(),
-		c.explainBrokenLinks(), c.explainNames(), c.explainLearners())
+		c.explainBrokenLinks(), c.explainNames(), c.explainCopiedURLs(), c.explainLearners())
 	for _, m := range slices.Concat(c.voters, c.learners) {
 		out = append(out, c.explainAbsent(m)...)
 	}
@@ -124,11 +124,12 @@ func (c *cluster) explainQuorum() Finding {
 	}
 	t := c.tally()
 	what := fmt.Sprintf("%s has no quorum, so it refuses all writes: %s", c.label, strings.Join(why, ", "))
-	fix, proposal := c.adviseQuorum(t)
-	f := newFinding(Now, "", what, fix, quorum).proposing(proposal.Kind, proposal.Commands)
+	fix, change := c.adviseQuorum(t)
+	f := newFinding(Now, "", what, fix, quorum)
 	if s := c.servers[0]; s.adviseRecoverAll() == nil && s.Manager.Never != "" {
 		f.Fix = append(f.Fix, lab.Comment("never "+s.Manager.Never))
 	}
+	f = f.adding(change...)
 
 	damaged := t.damaged + t.othersDamaged
 	switch {
@@ -146,7 +147,8 @@ func (c *cluster) explainQuorum() Finding {
 	return f.with(Restore)
 }
 
-func (c *cluster) adviseQuorum(t tally) (fix []lab.Advice, proposal Proposal) {
+// adviseQuorum returns what is safe in any case, and the change that ends the outage.
+func (c *cluster) adviseQuorum(t tally) (fix, change []lab.Advice) {
 	n := len(c.voters)
 	need := lab.Quorum(n)
 	usable := n - t.empty - t.damaged
@@ -155,17 +157,17 @@ func (c *cluster) adviseQuorum(t tally) (fix []lab.Advice, proposal Proposal) {
 		return c.adviseSalvage(usable)
 	case t.empty == n && t.othersWithData+t.othersDamaged > 0:
 		const search = "no voting member has data. Find their disks first, and keep the files of the learner or the removed member"
-		return lab.Comments(search), proposal
+		return lab.Comments(search), nil
 	case t.empty == n:
-		return lab.Comments("no member has data where its settings say. Are their disks mounted?"), proposal
+		return lab.Comments("no member has data where its settings say. Are their disks mounted?"), nil
 	case usable < need:
 		return lab.Comments(fmt.Sprintf("%d of the %d members have no data. Find their disks first. If these are lost, the others "+
 			"still have data: "+
-			"`etcdrill help incidents`", t.empty, n)), proposal
+			"`etcdrill help incidents`", t.empty, n)), nil
 	case n == 1 && t.running == 1:
-		return lab.Comments("its only member is running, and should elect itself. Read its log, and leave its files as they are"), proposal
+		return lab.Comments("its only member is running, and should elect itself. Read its log, and leave its files as they are"), nil
 	case n == 1:
-		return nil, Proposal{Kind: Start, Commands: lab.Comments("get its only member running")}
+		return nil, []lab.Advice{lab.Comment("get its only member running").Does(lab.VerbStart, "")}
 	}
 
 	step := fmt.Sprintf("%d of the %d members must be running and able to reach each other", need, n)
@@ -181,7 +183,7 @@ func (c *cluster) adviseQuorum(t tally) (fix []lab.Advice, proposal Proposal) {
 	case usable == n:
 		step += ". Until then, all data stays on their disks"
 	}
-	return fix, Proposal{Kind: Start, Commands: lab.Comments(step)}
+	return fix, []lab.Advice{lab.Comment(step).Does(lab.VerbStart, "")}
 }
 
 // adviseSurvivor is for a member whose files are out of reach, so that explainCopies says nothing about it.
@@ -196,24 +198,18 @@ func (c *cluster) adviseSurvivor() (fix []lab.Advice) {
 	return fix
 }
 
-func (c *cluster) adviseSalvage(usable int) ([]lab.Advice, Proposal) {
+func (c *cluster) adviseSalvage(usable int) (fix, change []lab.Advice) {
 	s := c.servers[len(c.servers)-1]
 	why := fmt.Sprintf("only %d of the %d members can start with their data", usable, len(c.voters))
 	if usable == 0 {
 		why = "no member can start with its data"
 	}
-	fix := lab.Comments(why + ", so the cluster must be rebuilt from what is left. Don't delete any files")
+	fix = lab.Comments(why + ", so the cluster must be rebuilt from what is left. Don't delete any files")
 	if command := s.adviseRecoverAll(); command != nil {
-		return append(fix, command...), Proposal{}
+		return append(fix, command...), nil
 	}
-	fix = append(fix, lab.Comment("make a snapshot from the data directories of all stopped members, or take a backup:"),
-		lab.OnHost("etcdrill", "salvage", s.DataDir, "--save", "FILE"))
-
-	var all []found.HostedServer
-	for _, s := range c.servers {
-		all = append(all, found.HostedServer{Host: s.host.Name, Server: s.Server})
-	}
-	return fix, Proposal{Kind: Restore, Commands: found.AdviseRestore(all)}
+	fix = append(fix, s.proposeSalvage("make a snapshot from the data directories of all stopped members, or take a backup:", s.DataDir))
+	return fix, []lab.Advice{propose(lab.VerbRestore, "")}
 }
 
 // explainCut is about members that can't reach the leader, which others can.
@@ -243,7 +239,7 @@ func (c *cluster) explainAbsent(m member) []Finding {
 		what := fmt.Sprintf("member %s of %s is not running, as far as etcdrill can tell: nothing answers at %s, and nothing shows "+
 			"what starts it",
 			m.Name, c.label, at)
-		search := []lab.Advice{lab.Comment("look for a stopped container, and for a unit:"), lab.Script("systemctl list-units --all '*etcd*'")}
+		search := []lab.Advice{lab.Comment("look for a stopped container, and for a unit:"), lab.Query("systemctl list-units --all '*etcd*'")}
 		return []Finding{newFinding(Now, h.Name, what, search, memberDown)}
 	}
 	return nil
@@ -259,8 +255,8 @@ func (c *cluster) explainUnstarted(m member) []Finding {
 	if !m.Learner {
 		what += ". It counts for the quorum"
 	}
-	fix := []lab.Advice{lab.Comment("unless it is about to start, remove it. On " + s.host.Name + ":"),
-		lab.Script(s.Etcdctl() + " member remove " + m.HexID())}
+	removal := lab.Act{Verb: lab.VerbRemoveMember, ID: m.HexID(), Through: s.host.Name}
+	fix := []lab.Advice{lab.Propose("unless it is about to start, remove it. On "+s.host.Name+":", removal)}
 	f := newFinding(Now, "", what, fix, stoppedUnits)
 	if link, isMislisted := c.findMislisted(m); isMislisted {
 		f.What += fmt.Sprintf(". That is the address of %s, whose etcd has the peer URL %s", link.To, link.Instead)

@@ -60,15 +60,15 @@ func (r Remedy) Commands() []lab.Advice {
 	if r.Waits && slices.Contains([]RemedyKind{Start, Restart, Stop}, r.Kind) {
 		return []lab.Advice{Recover()}
 	}
-	switch r.Kind {
+	switch r.Kind { // No plan guards the commands of `do`, so they name their acts.
 	case Stop:
-		return []lab.Advice{lab.Etcdrill("do", "stop", r.Member)}
+		return []lab.Advice{lab.Etcdrill("do", "stop", r.Member).Does(lab.VerbStop, "", r.Member)}
 	case ReadLog:
 		return []lab.Advice{lab.Etcdrill("logs", r.Member)}
 	case Restart:
-		return []lab.Advice{lab.Etcdrill("do", "restart", r.Member)}
+		return []lab.Advice{lab.Etcdrill("do", "restart", r.Member).Does(lab.VerbRestart, "", r.Member)}
 	case Start:
-		return []lab.Advice{lab.Etcdrill("do", "start", r.Member)}
+		return []lab.Advice{lab.Etcdrill("do", "start", r.Member).Does(lab.VerbStart, "", r.Member)}
 	case FreeSpace:
 		return []lab.Advice{lab.Etcdrill("member", "free-space")}
 	case Readdress:

@@ -3,7 +3,6 @@ package diagnosis
 import (
 	"cmp"
 	"fmt"
-	"slices"
 	"strings"
 	"testing"
 
@@ -29,7 +28,7 @@ func newRuleSite() *ruleSite {
 	s := &ruleSite{Access: ByHosts, At: today, Hosts: newHosts()}
 	s.report.Commits = health.Proof{Result: health.Proved, Detail: "commits"}
 	s.report.Agreement = health.Proof{Result: health.Proved, Detail: "agreement"}
-	manager := &found.Manager{Name: "unit", Start: []lab.Advice{lab.Script("look"), lab.Script("start")},
+	manager := &found.Manager{Name: "unit", Look: []lab.Advice{lab.Script("look")}, Start: []lab.Advice{lab.Script("start")},
 		Save: []lab.Advice{lab.Script("save")}, Rejoin: []lab.Advice{lab.Script("rejoin")}}
 	for i, x := range s.listServers() {
 		x.Manager = manager
@@ -131,8 +130,7 @@ func (s *ruleSite) diagnose() string {
 		Rebuild: "Rebuild", Join: "Join", Repair: "Repair", RecoverQuorum: "RecoverQuorum", KeepSide: "KeepSide", Salvage: "Salvage",
 		Save: "Save", Restore: "Restore", RestoreCopy: "RestoreCopy"}
 
-	d := s.Diagnose()
-	d.Findings = acceptProposals(d.Findings)
+	d := s.Diagnose().Word() // The tests of package plan are about when an act must wait.
 	lines := []string{"verdict " + string(d.Verdict)}
 	if d.IsComplete() && len(d.Findings) == 0 {
 		lines[0] += ", all is well"
@@ -144,14 +142,6 @@ func (s *ruleSite) diagnose() string {
 		lines = append(lines, "    "+ruletest.Show(Finding{Fix: f.Fix, Detail: f.Detail, Remedy: f.Remedy}))
 	}
 	return strings.Join(append(lines, d.Describe()), "\n")
-}
-
-// acceptProposals adds the proposed commands to the fixes. The tests of package plan are about when that is right.
-func acceptProposals(findings []Finding) []Finding {
-	for i, f := range findings {
-		findings[i].Fix = slices.Concat(f.Fix, f.Proposal.Commands)
-	}
-	return findings
 }
 
 func openSiteRules(t *testing.T) func(rule string, s *ruleSite, phrases ...string) {

@@ -16,12 +16,6 @@ import (
 	"github.com/etcdrill/etcdrill/lab/etcd/settings"
 )
 
-// The limits of a disk.
-const (
-	fullBytes = 64 << 20 // etcd prepares a WAL file of this size
-	lowShare  = 0.1      // of the disk
-)
-
 // explainServer says what is wrong with one server, and what helps.
 func (c *cluster) explainServer(s server) []Finding {
 	name := "etcd"
@@ -46,7 +40,7 @@ func (c *cluster) explainServer(s server) []Finding {
 	case startsByItself: // its log is recent, and its next start is the better test
 		f.Remedy.Before = s.fixWithDirs()
 		f.Fix = f.Remedy.Before
-		f = f.proposing(Start, s.adviseStart())
+		f = f.adding(s.adviseStart()...)
 	default:
 		f.What += ". That seems to be fixed by now"
 	}
@@ -107,20 +101,20 @@ func (c *cluster) explainStopped(s server, name string) Finding {
 		log = ". Its last start failed, because " + s.Cause.String()
 	}
 	hostFix := s.fixCause()
-	start := s.Fill(s.Manager.Start)
+	start := append(s.adviseLook(), propose(lab.VerbStart, ""))
 	listed, isListed := s.FindListed(c.members)
 	hasList := c.serves && len(c.members) > 0
 
 	switch {
 	case s.Starting && !s.Restarting:
 		return s.newFinding(Unknown, fmt.Sprintf("%s (%s) is active, but no etcd process was found", name, s.By()),
-			s.Fill(s.Manager.Start[:1])...)
+			s.adviseLook()...)
 	case s.Unmounted != "": // the hazard says so
 		return Finding{}
 	case slices.ContainsFunc(s.host.Notes, func(n found.Note) bool { return n.Blocks }): // explainNotes says so
 		return Finding{}
 	case s.Problem != "":
-		return s.newFinding(Now, stopped+", and its settings can't be read: "+s.Problem+log, s.Fill(s.Manager.Start[:1])...)
+		return s.newFinding(Now, stopped+", and its settings can't be read: "+s.Problem+log, s.adviseLook()...)
 	case s.Only != "":
 		what := fmt.Sprintf("%s, and has %s that the cluster never had. Don't start it: it would lose them", stopped, s.Only)
 		return s.newFinding(Now, what, s.adviseRecover()...).with(Rebuild)
@@ -148,14 +142,14 @@ func (c *cluster) explainStopped(s server, name string) Finding {
 	case s.Cause.Kind == cause.ClosedParent: // nobody has seen yet whether etcd may use what is below
 		return s.newFinding(Now, because, append(hostFix, lab.Comment("then run etcdrill again"))...).with(Start)
 	case hostFix != nil:
-		return s.newFinding(Now, because, hostFix...).with(Start).proposing(Start, s.adviseStart())
+		return s.newFinding(Now, because, hostFix...).with(Start).adding(s.adviseStart()...)
 	case s.HasFailed() && !s.isCauseGone():
-		return s.newFinding(Now, stopped+", for a reason that etcdrill doesn't know"+log).with(ReadLog).proposing(Start, start)
+		return s.newFinding(Now, stopped+", for a reason that etcdrill doesn't know"+log).with(ReadLog).adding(start...)
 	case s.Data != survey.Present:
 		check := lab.Comment("etcdrill could not find out where its data is. Check before you start it")
-		return s.newFinding(Now, stopped+log, check).with(Start).proposing(Start, start)
+		return s.newFinding(Now, stopped+log, check).with(Start).adding(start...)
 	}
-	return s.newFinding(Now, stopped+log).with(Start).proposing(Start, start)
+	return s.newFinding(Now, stopped+log).with(Start).adding(start...)
 }
 
 // adviseSearch is for a server without data.
@@ -166,7 +160,7 @@ func (c *cluster) adviseSearch(s server) []lab.Advice {
 		}
 	}
 	fix := []lab.Advice{lab.Comment("find its data before you start it: is the disk mounted? Was another directory used before?"),
-		lab.OnHost("findmnt", "--target", s.DataDir), lab.Comment("an etcd without data could bootstrap an empty cluster")}
+		query("findmnt", "--target", s.DataDir), lab.Comment("an etcd without data could bootstrap an empty cluster")}
 	if s.Supervision.NoShell {
 		fix = lab.Comments("has it got a new volume? If the old one still exists, give it that again")
 	}
@@ -192,7 +186,7 @@ func (c *cluster) explainRunning(s server, name string) Finding {
 	case s.NewWAL:
 		what := name + " was started without its WAL, and ignores writes: its database is ahead of the new WAL in " + s.WALDir
 		return s.newFinding(Now, what, lab.Comment("keep its database, which has the keys. "+
-			"Stop etcd, move that WAL aside, and run etcdrill again"))
+			"Stop etcd, move that WAL aside, and run etcdrill again").Does(lab.VerbStop, ""))
 	case s.Cause.Kind == cause.PeerCertificate && s.failsBelowTLS(): // that line of its log is an old one
 		return s.explainWaiting(running)
 	case s.Cause.Kind != "":
@@ -200,13 +194,12 @@ func (c *cluster) explainRunning(s server, name string) Finding {
 	case s.Problem != "":
 		return explainUnread(s, running)
 	case s.Pressure.CPU.Frozen:
-		resume := lab.Script(fmt.Sprint("kill -CONT ", s.PID))
-		return s.newFinding(Now, running+", but a signal has stopped it").proposing(Start, []lab.Advice{resume})
+		return s.newFinding(Now, running+", but a signal has stopped it", propose(lab.VerbStart, lab.ObjectProcess))
 	case c.serves && len(c.members) > 0 && !isListed && !a.Serves() && (a.Status.Up || s.isOnReadHost()):
 		return s.explainRemoved(running)
 	case a.Health == survey.Sick && !a.Status.Up:
 		return s.newFinding(Now, name+" reports that it is unhealthy", lab.Comment("with --user, etcdrill can tell why"),
-			lab.Script(s.Etcdctl()+" alarm list"))
+			lab.Query(s.Etcdctl()+" alarm list"))
 	case a.Status.Up, a.Health != "":
 		return Finding{}
 	}
@@ -229,7 +222,7 @@ func (s server) explainRemoved(running string) Finding {
 	what := running + ", but its member was removed from the cluster. It ends by itself once another member tells it so"
 	staysStopped := s.isOnReadHost() && !s.Supervision.Retries && !s.Restriction().NoReconfigure
 	if !staysStopped {
-		return s.newFinding(Now, what, lab.Comment("stop it, and run etcdrill again"))
+		return s.newFinding(Now, what, lab.Comment("stop it, and run etcdrill again").Does(lab.VerbStop, ""))
 	}
 	f := s.newFinding(Now, what, Recover()).with(Join)
 	f.Remedy.StillRuns = true
@@ -256,11 +249,11 @@ func (c *cluster) explainRefusal(s server, name, running string) Finding {
 	switch a := s.Answer; a.Refusal {
 	case etcd.NeedsLogin:
 		what := name + " is running but requires a user and password, so its state is unknown"
-		return s.newFinding(Unknown, what, lab.Script(s.Etcdctl()+" endpoint status"))
+		return s.newFinding(Unknown, what, lab.Query(s.Etcdctl()+" endpoint status"))
 	case etcd.NeedsClient:
 		what := name + " is running but accepts none of the client certificates on its host, so its state is unknown: " + a.Why
 		return s.newFinding(Unknown, what, lab.Comment("query it with a certificate signed by the CA in "+s.HostPath(s.Settings.CA)+":"),
-			lab.Script(lab.Quote([]string{"etcdctl", "--endpoints=" + a.URL})+" --cacert=CA --cert=CERTIFICATE --key=KEY endpoint status"))
+			lab.Query(lab.Quote([]string{"etcdctl", "--endpoints=" + a.URL})+" --cacert=CA --cert=CERTIFICATE --key=KEY endpoint status"))
 	case etcd.ClosedPort:
 		return s.newFinding(Now, "nothing is listening on "+a.URL, lab.Comment("it may have just started. Otherwise, check its log"))
 	case etcd.NoAnswer:
@@ -278,7 +271,7 @@ func (c *cluster) explainRefusal(s server, name, running string) Finding {
 		}
 		return f.with(ReadLog)
 	}
-	return s.newFinding(Unknown, running+" but could not be queried: "+s.Answer.Why, lab.Script(s.Etcdctl()+" endpoint status"))
+	return s.newFinding(Unknown, running+" but could not be queried: "+s.Answer.Why, lab.Query(s.Etcdctl()+" endpoint status"))
 }
 
 // explainHazards says what harm the next start of a server would do.
@@ -299,7 +292,7 @@ func (c *cluster) explainHazards(s server) []Finding {
 		if s.PID == 0 && h.Effect == settings.FoundsCluster {
 			continue // explainServer says that it has no data
 		}
-		f := newFinding(urgency, s.host.Name, "the next start of etcd would "+h.What, lab.Comments(h.Fix), memberDown)
+		f := newFinding(urgency, s.host.Name, "the next start of etcd would "+h.What, unblock("", h.Fix), memberDown)
 		if h.LacksDisk && s.PID != 0 {
 			f = c.explainRunningUnmounted(s, f)
 		}
@@ -317,7 +310,7 @@ func (c *cluster) explainRunningUnmounted(s server, f Finding) Finding {
 		f.What += ". It is running without that disk, which may have the cluster's data"
 	}
 	if s.Answer.Serves() && !c.isEmpty() {
-		f.Fix = slices.Concat(lab.Comments("save a snapshot first, because the mount hides its present data:"), s.Fill(s.Manager.Save), f.Fix)
+		f.Fix = slices.Insert(f.Fix, 0, s.proposeSnapshot("save a snapshot first, because the mount hides its present data:"))
 	}
 	if command := s.adviseRecoverAll(); command != nil {
 		f.Fix = slices.Concat(f.Fix, lab.Comments("then let this start it, which first checks the data on that disk:"), command)
@@ -325,14 +318,6 @@ func (c *cluster) explainRunningUnmounted(s server, f Finding) Finding {
 		f.Fix = append(f.Fix, lab.Comment("then run etcdrill again before you start it, to check the data on that disk"))
 	}
 	return f
-}
-
-// adviseStart is the last of its manager's commands that start a server. A kubelet needs none.
-func (s server) adviseStart() []lab.Advice {
-	if all := s.Fill(s.Manager.Start); len(all) > 0 && !s.Supervision.Retries {
-		return all[len(all)-1:]
-	}
-	return nil
 }
 
 // adviseRebuild is for a server that can't continue with its data.
@@ -343,74 +328,7 @@ func (s server) adviseRebuild(serves bool) []lab.Advice {
 	if command := s.adviseRecover(); command != nil {
 		return command
 	}
-	return s.Rejoin()
-}
-
-func explainDisk(s server) []Finding {
-	if s.Size == 0 {
-		return nil
-	}
-	f := Finding{Host: s.host.Name, rank: diskFull,
-		Fix: []lab.Advice{lab.Script(lab.Quote([]string{"du", "-xh", "--max-depth=2", path.Dir(s.DataDir)}) + " | sort -h | tail"),
-			lab.Comment("never delete files under " + path.Join(s.DataDir, "member"))}}
-	what := fmt.Sprintf("etcd's data disk has %d MiB free", s.Free>>20)
-	switch {
-	case s.Free < fullBytes:
-		f.Urgency, f.What = Now, what+", and etcd needs 64 MiB for its next log file"
-	case float64(s.Free) < lowShare*float64(s.Size) && s.Free < 10<<30:
-		f.Urgency, f.What = Soon, what
-	default:
-		return nil
-	}
-	return []Finding{f}
-}
-
-// explainAlarms names each alarm once. All members have the same ones.
-func (c *cluster) explainAlarms() []Finding {
-	var out []Finding
-	seen := map[string]bool{}
-	for _, s := range c.servers {
-		for _, a := range s.Answer.Status.Alarms {
-			if seen[a] {
-				continue
-			}
-			seen[a] = true
-			// --cluster would ask one member again and again where all advertise 127.0.0.1, as with k0s.
-			f := explainAlarm(a, c.label, s.host.Name, s.Etcdctl(), s.Answer.Status.Revision)
-			switch {
-			case a == "NOSPACE" && c.serves:
-				f = f.with(FreeSpace)
-			case a == "NOSPACE": // Its commands need a quorum.
-				f.rank = memberDown
-				f.Proposal.Commands = lab.Comments("bring the quorum back first. No space can be freed without it")
-			case a == "CORRUPT" && c.count(isServing) == len(c.voters):
-				f = f.with(Repair)
-			}
-			out = append(out, f)
-		}
-	}
-	return out
-}
-
-// explainAlarm says what helps against an alarm. ctl is the etcdctl command that reaches the member.
-func explainAlarm(a, label, host, ctl string, revision int64) Finding {
-	slow := ctl + " --command-timeout=10m" // the default is five seconds
-	f := newFinding(Now, host, label+" has the alarm "+a, []lab.Advice{lab.Script(ctl + " alarm list")}, alarms)
-	switch a {
-	case "NOSPACE":
-		f.What = fmt.Sprintf("the database of %s has reached its quota, so it refuses writes (NOSPACE alarm)", label)
-		f.Fix = nil
-		f.Proposal.Kind = FreeSpace
-		f.Proposal.Commands = []lab.Advice{lab.Script(fmt.Sprintf("%s compaction --physical %d", slow, revision)),
-			lab.Comment("on each member, one at a time:"), lab.Script(slow + " defrag"),
-			lab.Comment("if the database is still as large, its keys fill it: delete some, or raise quota-backend-bytes. Then:"),
-			lab.Script(ctl + " alarm disarm")}
-	case "CORRUPT":
-		f.What = fmt.Sprintf("members of %s have different data (CORRUPT alarm)", label)
-		f.Fix = []lab.Advice{lab.Comment("on each member:"), lab.Script(fmt.Sprintf("%s endpoint hashkv --rev=%d", slow, revision)),
-			lab.Comment("compare their keys: the member that differs may have the only copy of a write")}
-	}
-	return f
+	return []lab.Advice{propose(lab.VerbRejoin, "")}
 }
 
 // explainReleases names known bugs of the releases that the members run. No release that repairs them is

@@ -53,9 +53,33 @@ func explainSplits(s *Survey) (out []Finding) {
 				findings = append(findings, f)
 			}
 		}
-		for _, f := range findings {
+		for _, f := range append(findings, c.explainSideless()...) {
 			f.servers = c.servers
 			out = append(out, f)
+		}
+	}
+	return out
+}
+
+// explainSideless names the members that the finding about the sides doesn't: those without data, and those on none of the hosts.
+func (c *cluster) explainSideless() (out []Finding) {
+	for _, s := range c.servers {
+		if c.split.SideOf(s.host.Name) < 0 {
+			what := "it is on no side of the split brain, because no data was found in " + s.DataDir
+			out = append(out, s.newFinding(Soon, what, lab.Comment("leave it as it is until a side is chosen")))
+		}
+	}
+	var seen []string
+	for _, side := range c.split.Sides {
+		for _, m := range side.Members {
+			at := strings.Join(m.PeerURLs, ", ")
+			hasID := slices.ContainsFunc(c.servers, func(s server) bool { return s.Member == m.HexID() })
+			if hasID || c.findHost(c.survey.Hosts, m) != nil || slices.Contains(seen, at) || c.survey.Access == ByNodes {
+				continue
+			}
+			seen = append(seen, at)
+			what := fmt.Sprintf("the side of %s also lists a member at %s, which is on none of the hosts", side.Names(), at)
+			out = append(out, newFinding(Soon, "", what, lab.Comments("add its host if it still exists. It may have writes too"), memberDown))
 		}
 	}
 	return out
@@ -73,8 +97,8 @@ func (c *cluster) explainLonePeerTLS(s server) []Finding {
 		return nil
 	}
 	what := "its peer URL has https, but there is no peer-trusted-ca-file on " + lab.JoinAll(plain) + ", so they can't be one cluster"
-	fix := lab.Comments("change listen-peer-urls and initial-advertise-peer-urls to http, and restart it. Or give all members certificates")
-	f := newFinding(Now, s.host.Name, what, fix, unreachable)
+	fix := unblock(lab.ObjectNetwork, "change listen-peer-urls and initial-advertise-peer-urls to http. Or give all members certificates")
+	f := newFinding(Now, s.host.Name, what, append(fix, s.adviseRestart()...), unreachable)
 	f.Remedy = Remedy{Member: s.host.Name, Before: fix}
 	return []Finding{f}
 }
@@ -98,7 +122,8 @@ func (c *cluster) explainSplit(split *survey.Split) Finding {
 	others := strings.Join(split.Others(0), ", ")
 	byHand := fmt.Sprintf("by hand, to continue with the data of %s: stop etcd on %s. Then make sure that it runs on %[1]s, and on %[2]s:",
 		split.Sides[0].Names(), others)
-	return f.proposing(Restore, slices.Concat(lab.Comments(byHand), stray.Rejoin()))
+	choice := lab.Comment(byHand).Does(lab.VerbGiveUp, "", split.Others(0)...)
+	return f.adding(choice, lab.Propose("", lab.NewAct(lab.VerbRejoin, stray.host.Name)))
 }
 
 // findHistories returns nil unless the survey has the close comparison by which a plan chooses among sides.

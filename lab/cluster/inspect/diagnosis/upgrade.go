@@ -59,14 +59,14 @@ func explainUpgrades(h *found.Host, all []Upgrade) []Finding {
 	if at < 0 || h.API == nil {
 		return nil
 	}
-	edit := "kubectl -n kube-system edit configmap kubeadm-config"
+	edit := propose(lab.VerbAdjust, lab.ObjectKubeadm)
 	if urls := all[at].Endpoints; urls != nil {
 		return []Finding{newFinding(Soon, h.Name, fmt.Sprintf("the next `kubeadm upgrade` would connect its API server to etcd at "+
 			"%s, but it is now at %s", strings.Join(urls, ", "), strings.Join(h.API.Etcd, ", ")),
-			[]lab.Advice{lab.Script(edit), lab.Comment("list the serving members under etcd.external.endpoints")}, wrongEndpoints)}
+			[]lab.Advice{edit, lab.Comment("list the serving members under etcd.external.endpoints")}, wrongEndpoints)}
 	}
 	var flags []string
-	fix := []lab.Advice{lab.Script(edit), lab.Comment("add under etcd.local.extraArgs, or with an API before v1beta4 as NAME: VALUE")}
+	fix := []lab.Advice{edit, lab.Comment("add under etcd.local.extraArgs, or with an API before v1beta4 as NAME: VALUE")}
 	for _, s := range h.Servers {
 		if s.Manifest != kube.ManifestPath(lab.ProgramEtcd) || all[at].Args == nil {
 			continue

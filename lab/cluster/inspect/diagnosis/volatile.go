@@ -25,20 +25,20 @@ func (c *cluster) adviseRescue(s server) []lab.Advice {
 	label := c.survey.At.Format("rescued-0102-150405") // Only the survivors of this survey have it.
 	return []lab.Advice{
 		lab.Comment("save a snapshot now, from the machine on which you run etcdrill:"),
-		lab.Etcdrill("snapshot", "save", "--survivor", "--member", s.host.Name, "--label", label),
-		lab.Comment(s.Volatile.Fix),
+		lab.Etcdrill("snapshot", "save", "--survivor", "--member", s.host.Name, "--label", label).Does(lab.VerbSave, lab.ObjectSnapshot),
+		lab.Comment(s.Volatile.Fix).Does(lab.VerbStop, ""),
 		lab.Comment("once all such members are saved and stopped, this uses the best snapshot if the other members have less:"),
 		Recover().With("--snapshot", label),
 	}
 }
 
 func adviseRescueOnHost(s server) []lab.Advice {
-	save := append(lab.Comments("save a snapshot now:"), s.Fill(s.Manager.Save)...)
+	save := s.proposeSnapshot("save a snapshot now:")
 	if !s.Answer.Serves() && s.Volatile.Database != "" { // etcdctl could not log in, and the database doesn't change
-		save = []lab.Advice{lab.Comment("copy its database now. `etcdrill restore` takes such a file with --db-copy:"),
-			lab.Script("(umask 077; set -C; " + lab.Quote([]string{"cat", s.Volatile.Database}) + " >/root/etcd-copy.db)")}
+		save = lab.Propose("copy its database now. `etcdrill restore` takes such a file with --db-copy:",
+			lab.Act{Verb: lab.VerbSave, Object: lab.ObjectDatabase, Args: []string{s.Volatile.Database}})
 	}
-	return slices.Concat(save, lab.Comments(s.Volatile.Fix,
+	return slices.Concat([]lab.Advice{save, lab.Comment(s.Volatile.Fix).Does(lab.VerbStop, "")}, lab.Comments(
 		"run etcdrill again afterwards. It finds the data directories on the hosts, but not the file that you have saved",
 		"if all of those are lost or older, restore that file"))
 }

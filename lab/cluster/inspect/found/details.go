@@ -191,9 +191,10 @@ func (o *Host) readKubeletCertificate(ctx context.Context, h lab.Host) error {
 
 	o.Certificates = append(o.Certificates, Certificate{File: file, For: "kubelet's client certificate", Until: parsed.NotAfter,
 		Fix: []lab.Advice{
-			lab.Comment("kubeadm certs renew doesn't renew it. On a control plane with the CA key, this prints a new kubelet.conf:"),
-			lab.OnHost("kubeadm", "kubeconfig", "user", "--org=system:nodes", "--client-name=system:node:"+cmp.Or(o.KubeName, o.NodeName)),
-			lab.Comment("install it as /etc/kubernetes/kubelet.conf, move kubelet-client*.pem aside, and restart the kubelet"),
+			lab.Propose("kubeadm doesn't renew it with the others. On a control plane with the CA key, this prints a new kubelet.conf:",
+				lab.Act{Verb: lab.VerbAdjust, Object: lab.ObjectKubeletLogin, Args: []string{cmp.Or(o.KubeName, o.NodeName)}}),
+			lab.Comment("install it as /etc/kubernetes/kubelet.conf, move kubelet-client*.pem aside, and restart the kubelet").
+				Does(lab.VerbUnblock, lab.ObjectKubeletLogin),
 		}})
 	return nil
 }

@@ -261,6 +261,7 @@ func (r *Reader) readServers(all []Supervisor, managers Managers) error {
 	if err := r.readProcesses(); err != nil {
 		return err
 	}
+	r.matchRivals()
 	var unsearched error
 	for _, supervisor := range all {
 		unsearched = errors.Join(unsearched, supervisor.Find(r.ctx, r.host, r))

@@ -13,10 +13,11 @@ import (
 // {unit} is its unit, {data} its data directory, and {server} that directory of k3s or RKE2.
 type Manager struct {
 	Name    string
-	Start   []lab.Advice // find out why the server does not run, and start it
+	Look    []lab.Advice // find out why the server does not run
+	Start   []lab.Advice // start it; empty if it is tried again by itself
 	Save    []lab.Advice // save a snapshot
 	Restore []lab.Advice // restore a snapshot on all members
-	Rejoin  []lab.Advice // let a member join again, with the data of the others; empty: by hand, see Server.Rejoin
+	Rejoin  []lab.Advice // let a member join again, with the data of the others; empty: by hand
 	Renew   []lab.Advice // renew certificates
 	Never   string       // what must not be done by hand
 	// Adopt is what `up --adopt` can do. AdoptWhy is the reason if that is not everything.
@@ -71,26 +72,22 @@ func (s *Server) Fill(commands []lab.Advice) []lab.Advice {
 		server = quote(dir + "/server")
 	}
 	names := strings.NewReplacer("{etcdctl}", s.Etcdctl(), "{unit}", quote(s.Unit), "{server}", server,
-		"{data}", quote(cmp.Or(s.DataDir, "DATA-DIR")), "{name}", quote(s.memberName()), "{peer}", quote(s.peerURL()),
-		// AdviseRestore knows these.
+		"{data}", quote(cmp.Or(s.DataDir, "DATA-DIR")), "{name}", quote(s.NameOrPlaceholder()), "{peer}", quote(s.PeerURLOrPlaceholder()),
+		// supervisor.AdviseRestore knows these.
 		"{peers}", "NAME=URL,...", "{all}", "all servers", "{first}", "one server", "{others}", "the others", "{address}", "RESTORED-SERVER")
 	return lab.FillAdvice(commands, names)
 }
 
-// Rejoin lists how the server gets the data of the other members, without etcdrill.
-func (s *Server) Rejoin() []lab.Advice {
-	if s.Manager.Rejoin != nil {
-		return s.Fill(s.Manager.Rejoin)
-	}
-	var steps []lab.Advice
-	if s.Runs() || s.Starting {
-		steps = append(steps, lab.Comment("stop its etcd"))
-	}
-	if s.Data != survey.Missing {
-		steps = append(steps, lab.Comment("keep its data:"), lab.Script("mv {data}/member {data}/member.old"+Stamp))
-	}
-	return s.Fill(append(steps,
-		lab.Comment("on a member that works: etcdctl member remove ID, if it is still listed. "+
-			"Then: etcdctl member add {name} --peer-urls={peer}"),
-		lab.Comment("start it with the initial-cluster and initial-cluster-state values that this prints")))
+// NameOrPlaceholder is the member's name in an advised command.
+func (s *Server) NameOrPlaceholder() string { return cmp.Or(s.Settings.Name, "NAME") }
+
+// PeerURLOrPlaceholder is its peer URL in an advised command.
+func (s *Server) PeerURLOrPlaceholder() string {
+	return cmp.Or(s.Settings.AdvertisedPeerURLs()[0], "URL")
+}
+
+// HostedServer is a server with the name of its host.
+type HostedServer struct {
+	Host string
+	*Server
 }

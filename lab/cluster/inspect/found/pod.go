@@ -3,6 +3,7 @@ package found
 import (
 	"cmp"
 	"fmt"
+	"hash/crc32"
 	"path"
 	"regexp"
 	"slices"
@@ -16,6 +17,9 @@ type Manifest struct {
 	File      string
 	Pod       string // its name; empty if the file is no manifest
 	Namespace string
+	Checksum  uint32 `json:",omitempty"` // of the file
+	// MatchesProcess says that a running process has its command and its data. It is set only if another manifest has the same Pod.
+	MatchesProcess bool `json:",omitempty"`
 
 	containers []container
 	volumes    map[string]string // directories of the host
@@ -43,7 +47,7 @@ type container struct {
 
 // parseManifest reads a manifest. The kubelet takes every file in its directory for one.
 func parseManifest(file string, data []byte) (Manifest, error) {
-	m := Manifest{File: file, volumes: map[string]string{}}
+	m := Manifest{File: file, Checksum: crc32.ChecksumIEEE(data), volumes: map[string]string{}}
 	var pod struct {
 		Metadata struct{ Name, Namespace string }
 		Spec     struct {

@@ -65,7 +65,7 @@ func TestARefusedSettingIsNamedWithItsFileUntilItHasChanged(t *testing.T) {
 	check("it was removed", u.retest(t), "gone true")
 
 	u = failedUnit{flags: "--snapshot-count=many", log: "invalid value \"many\" for flag -snapshot-count: parse error\n", isChanged: true}
-	check("the refused value is still there", u.retest(t), "gone false", "--snapshot-count in "+unitFile, "daemon-reload")
+	check("the refused value is still there", u.retest(t), "gone false", "--snapshot-count in "+unitFile, "unblock units")
 	u.flags = "--snapshot-count=5"
 	check("it was corrected", u.retest(t), "gone true")
 	u.properties = SystemdUnit{"NeedDaemonReload": "yes"}
@@ -116,7 +116,7 @@ func TestALimitIsNamedWithItsFileUntilItHasChanged(t *testing.T) {
 		"TasksMax=3":        "fatal error: newosproc\n",
 	} {
 		u := failedUnit{log: log, directives: "[Service]\n" + directive, properties: SystemdUnit{"MemoryMax": "8388608"}}
-		check(directive, u.retest(t), "gone false", directive+" in "+dropIn, "daemon-reload")
+		check(directive, u.retest(t), "gone false", directive+" in "+dropIn, "unblock units")
 		u.isChanged = true
 		check(directive+" has changed", u.retest(t), "gone true")
 		u.properties["NeedDaemonReload"] = "yes"

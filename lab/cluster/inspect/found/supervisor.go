@@ -122,7 +122,7 @@ func (s *Server) Restriction() lab.Restriction {
 			text += fmt.Sprintf("\n%s:\n  %s", purpose, lab.JoinMessage(s.Fill(commands), "\n  "))
 		}
 	}
-	advise("To find out why it isn't running", s.Manager.Start)
+	advise("To find out why it isn't running", s.Manager.Look)
 	advise("To save a snapshot", s.Manager.Save)
 	advise("To restore one", s.Manager.Restore)
 	return RequestsOnly(text)

@@ -7,7 +7,6 @@ import (
 	"crypto/tls"
 	"crypto/x509"
 	"errors"
-	"fmt"
 	"io"
 	"net"
 	"net/http"
@@ -26,6 +25,7 @@ type peerReply struct {
 	chain     []*x509.Certificate // of the server, its own first
 	answered  bool                // in HTTP
 	cluster   string              // the ID with which an etcd has answered
+	text      string              // the beginning of its answer
 }
 
 func (r peerReply) isFromServer() bool { return r.cluster != "" || len(r.chain) > 0 }
@@ -33,7 +33,11 @@ func (r peerReply) isFromServer() bool { return r.cluster != "" || len(r.chain) 
 func isHTTPS(url string) bool { return strings.HasPrefix(url, "https:") }
 
 // call asks for the member list at a URL, from the host of p. shown may be nil.
-func (p Peer) call(ctx context.Context, url string, shown *tls.Certificate, limit time.Duration) (reply peerReply) {
+func (p Peer) call(ctx context.Context, url string, shown *tls.Certificate, limit time.Duration) peerReply {
+	return p.get(ctx, url, "/members", nil, shown, limit)
+}
+
+func (p Peer) get(ctx context.Context, url, path string, header http.Header, shown *tls.Certificate, limit time.Duration) (reply peerReply) {
 	ctx, cancel := context.WithTimeout(ctx, limit)
 	defer cancel()
 	u := address.ParseURL(url)
@@ -60,22 +64,24 @@ func (p Peer) call(ctx context.Context, url string, shown *tls.Certificate, limi
 			},
 		})
 	}
-	reply.cluster, err = askClusterID(conn, u.Host)
+	u.Path = path
+	reply.cluster, reply.text, err = ask(conn, &http.Request{Method: http.MethodGet, URL: u, Header: header, Close: true})
 	reply.answered = err == nil
 	reply.silent = err != nil && ctx.Err() != nil
 	return reply
 }
 
-func askClusterID(conn net.Conn, host string) (string, error) {
-	if _, err := fmt.Fprintf(conn, "GET /members HTTP/1.1\r\nHost: %s\r\nConnection: close\r\n\r\n", host); err != nil {
-		return "", err
+func ask(conn net.Conn, request *http.Request) (cluster, text string, err error) {
+	if err := request.Write(conn); err != nil {
+		return "", "", err
 	}
 	const mostBytes = 1 << 20
 	response, err := http.ReadResponse(bufio.NewReader(io.LimitReader(conn, mostBytes)), nil)
 	if err != nil {
-		return "", err
+		return "", "", err
 	}
-	return response.Header.Get("X-Etcd-Cluster-ID"), response.Body.Close()
+	body, err := io.ReadAll(io.LimitReader(response.Body, 100))
+	return response.Header.Get("X-Etcd-Cluster-ID"), string(body), errors.Join(err, response.Body.Close())
 }
 
 // isUnreachable reads the text of an error, because sshd passes on nothing else.

@@ -9,6 +9,7 @@ import (
 	"fmt"
 	"path"
 	"slices"
+	"time"
 
 	"github.com/etcdrill/etcdrill/lab"
 	"github.com/etcdrill/etcdrill/lab/base/address"
@@ -197,12 +198,24 @@ func (s shownCertificate) lacks(name string) (RefusedCertificate, string) {
 	return refused, why
 }
 
+// describeValidity is about the certificate of the chain that is not valid now.
+func (s shownCertificate) describeValidity(invalid *x509.Certificate) string {
+	when := "expired at " + invalid.NotAfter.UTC().Format(time.DateTime) + " UTC"
+	if time.Now().Before(invalid.NotBefore) {
+		when = "is not valid before " + invalid.NotBefore.UTC().Format(time.DateTime) + " UTC. Check the clock of the machine that issued it"
+	}
+	if !invalid.Equal(s.chain[0]) {
+		return "has a CA that " + when
+	}
+	return when
+}
+
 // explain words an error of verify.
 func (s shownCertificate) explain(err error) (RefusedCertificate, string) {
 	invalid, isInvalid := errors.AsType[x509.CertificateInvalidError](err)
 	switch {
 	case isInvalid && invalid.Reason == x509.Expired:
-		return s.refuse(Expired, "or its CA has expired, or is not valid yet")
+		return s.refuse(Expired, s.describeValidity(invalid.Cert))
 	case isInvalid && invalid.Reason == x509.IncompatibleUsage:
 		return s.refuse(OtherFlaw, "needs both extended key usages, serverAuth and clientAuth")
 	case !errors.As(err, new(x509.UnknownAuthorityError)):

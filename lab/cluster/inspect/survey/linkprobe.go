@@ -43,7 +43,7 @@ type linkProbe struct {
 // run is content with any of the peer's URLs, as etcd is.
 func (p linkProbe) run(ctx context.Context) (link Link) {
 	for _, url := range slices.Backward(p.to.URLs) {
-		link = p.try(ctx, url)
+		link = p.tryListed(ctx, url)
 		if link.Failed == "" {
 			return link
 		}
@@ -52,6 +52,7 @@ func (p linkProbe) run(ctx context.Context) (link Link) {
 		return Link{}
 	}
 	if link.Failed != "" {
+		link.IsLocal = p.leadsHome(link.URL)
 		link.Instead = p.tryAdvertised(ctx)
 	}
 	if ctx.Err() != nil {
@@ -75,17 +76,41 @@ func (p linkProbe) sharesNetwork(ctx context.Context, failed Layer) bool {
 	return err == nil
 }
 
-// tryAdvertised returns the URL in the peer's settings, if that is not listed and works.
-func (p linkProbe) tryAdvertised(ctx context.Context) string {
+func (p linkProbe) leadsHome(url string) bool {
+	return address.IsLocalURL(url) && p.from.Host.Addr() != p.to.Host.Addr()
+}
+
+// findUnlistedURL returns the URL in the peer's settings, if the member list has another one.
+func (p linkProbe) findUnlistedURL() string {
 	url := p.to.Settings["initial-advertise-peer-urls"]
-	leadsHome := address.IsLocalURL(url) && p.from.Host.Addr() != p.to.Host.Addr()
-	if url == "" || strings.Contains(url, ",") || slices.Contains(p.to.URLs, url) || leadsHome {
+	if strings.Contains(url, ",") || slices.Contains(p.to.URLs, url) {
+		return ""
+	}
+	return url
+}
+
+// tryListed asks who answers only if the peer's settings disagree with the list, because etcd logs a warning for that question.
+func (p linkProbe) tryListed(ctx context.Context, url string) Link {
+	link := p.try(ctx, url)
+	works := link.To != "" && link.Failed == ""
+	if works && p.findUnlistedURL() != "" && p.identify(ctx, url) == anotherMember {
+		link.Failed = LayerMember
+		link.Why = "another member answers there"
+	}
+	return link
+}
+
+// tryAdvertised returns the URL in the peer's settings, if that is not listed and leads to the peer. Settings may have been copied
+// from another member, since etcd ignores that URL once it has data.
+func (p linkProbe) tryAdvertised(ctx context.Context) string {
+	url := p.findUnlistedURL()
+	if url == "" || p.leadsHome(url) {
 		return ""
 	}
 	if isHTTPS(url) && p.from.caFile() == "" && !p.from.hasAutoTLS() {
 		return "" // etcd would verify the peer with the CAs of its system, which the probe doesn't
 	}
-	if link := p.try(ctx, url); link.Failed == "" {
+	if link := p.try(ctx, url); link.Failed == "" && p.identify(ctx, url) == thePeer {
 		return link.URL
 	}
 	return ""

@@ -18,8 +18,10 @@ type Link struct {
 	URL    string // at which the member list has the peer
 	Failed Layer  `json:",omitempty"` // the first layer that fails; empty if the link works
 	Why    string `json:",omitempty"` // a clause that names the file or the setting
-	// Instead is the URL that the peer's settings advertise, if the link fails at URL and was seen to work there.
+	// Instead is the URL that the peer's settings advertise, if the link fails at URL and that very member was seen to answer there.
 	Instead string `json:",omitempty"`
+	// IsLocal says that URL is one of loopback, although the peer is on another host.
+	IsLocal bool `json:",omitempty"`
 	// Refused is set if LayerCertificate fails.
 	Refused RefusedCertificate `json:",omitzero"`
 }
@@ -35,12 +37,16 @@ const (
 	LayerScheme      Layer = "scheme"
 	LayerCertificate Layer = "certificate"
 	LayerCluster     Layer = "cluster ID"
+	LayerMember      Layer = "member ID"
 )
 
 // Describe names both ends of a link that fails, and its cause.
 func (l Link) Describe(from string) string {
 	return strings.TrimSuffix(fmt.Sprintf("%s can't reach %s at %s: %s", from, l.To, l.URL, l.Why), ": ")
 }
+
+// LeadsElsewhere tells that the link fails at a URL at which the peer could never be reached: another member's, or the caller's own.
+func (l Link) LeadsElsewhere() bool { return l.Failed == LayerMember || l.IsLocal }
 
 // BrokenLinks lists the links that were seen to fail.
 func (r *Record) BrokenLinks() []Link {

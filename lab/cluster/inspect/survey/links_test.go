@@ -1,6 +1,7 @@
 package survey
 
 import (
+	"cmp"
 	"context"
 	"crypto/tls"
 	"crypto/x509"
@@ -58,19 +59,29 @@ func (h wiredHost) Dial(ctx context.Context, addr string) (net.Conn, error) {
 type wiring struct {
 	listed, cluster  string
 	plain            bool
+	advertised       string // by m2, if that is not its own URL
+	atStranger       string // what the etcd at strangerPeer says to a stream in the name of m2
 	errs, errsAtHome map[string]error
 	client, server   pki.Pair
 	trustedByClient  *pki.PKI
 }
 
 const (
-	wiredPeer   = "192.0.2.2:2380"
-	wiredClient = "192.0.2.2:2379"
+	wiredPeer    = "192.0.2.2:2380"
+	strangerPeer = "192.0.2.3:2380"
+	wiredClient  = "192.0.2.2:2379"
 )
 
 func (w wiring) probe(t *testing.T, ca *pki.PKI) []Link {
-	server := httptest.NewUnstartedServer(http.HandlerFunc(func(out http.ResponseWriter, _ *http.Request) {
+	server := httptest.NewUnstartedServer(http.HandlerFunc(func(out http.ResponseWriter, r *http.Request) {
 		out.Header().Set("X-Etcd-Cluster-ID", w.cluster)
+		switch {
+		case r.URL.Path != "/raft/stream/message/b2":
+		case r.Host == strangerPeer:
+			http.Error(out, w.atStranger, http.StatusPreconditionFailed)
+		default:
+			http.Error(out, "error sender not found", http.StatusNotFound)
+		}
 	}))
 	defer server.Close()
 	server.Config.ErrorLog = log.New(io.Discard, "", 0)
@@ -89,15 +100,17 @@ func (w wiring) probe(t *testing.T, ca *pki.PKI) []Link {
 	}
 
 	newPeer := func(name string, own pki.Pair, trusted *pki.PKI, errs map[string]error) Peer {
-		host := wiredHost{errs: errs, servers: map[string]string{wiredPeer: server.Listener.Addr().String()},
+		at := server.Listener.Addr().String()
+		host := wiredHost{errs: errs, servers: map[string]string{wiredPeer: at, strangerPeer: at},
 			files: map[string][]byte{"/peer.crt": own.Cert, "/peer.key": own.Key, "/ca.crt": trusted.CA()}}
 		return Peer{Name: name, Host: host, Record: &Record{Cluster: "c1"}, URLs: []string{w.listed}, Settings: map[string]string{
 			peerSection + "cert-file": "/peer.crt", peerSection + "key-file": "/peer.key", peerSection + "trusted-ca-file": "/ca.crt",
-			"listen-peer-urls": url, "initial-advertise-peer-urls": url, "listen-client-urls": "http://" + wiredClient}}
+			"listen-peer-urls": url, "initial-advertise-peer-urls": cmp.Or(w.advertised, url), "listen-client-urls": "http://" + wiredClient}}
 	}
 	from := newPeer("m1", w.client, w.trustedByClient, w.errs)
 	to := newPeer("m2", w.server, ca, w.errsAtHome)
 	to.Record.PID = 7
+	to.Record.Member = "b2"
 	ProbeLinks(t.Context(), []Peer{from, to}, time.Minute)
 	if len(to.Record.Links) > 0 {
 		t.Errorf("the link to a stopped member was tried: %+v", to.Record.Links)
@@ -141,6 +154,15 @@ func TestLinkNamesTheFirstLayerThatFails(t *testing.T) {
 			layer: LayerPort, says: "2380 is dropped"},
 		"wrong port": {spoil: func(w *wiring) { w.listed = "https://192.0.2.2:2390" },
 			layer: LayerPort, says: "listen-peer-urls=https://192.0.2.2:2380", instead: true},
+		"settings copied from another member": {layer: LayerPort, spoil: func(w *wiring) {
+			w.plain, w.listed, w.advertised, w.atStranger = true, "http://192.0.2.2:2390", "http://"+strangerPeer, "to field mismatch"
+		}},
+		"nothing tells who has the advertised URL": {layer: LayerPort, spoil: func(w *wiring) {
+			w.plain, w.listed, w.advertised, w.atStranger = true, "http://192.0.2.2:2390", "http://"+strangerPeer, "cluster ID mismatch"
+		}},
+		"listed at another member": {layer: LayerMember, instead: true, spoil: func(w *wiring) {
+			w.plain, w.listed, w.atStranger = true, "http://"+strangerPeer, "to field mismatch"
+		}},
 		"listed with http": {spoil: func(w *wiring) { w.listed = "http://" + wiredPeer },
 			layer: LayerScheme, says: "m2 speaks TLS", instead: true},
 		"listed with https": {spoil: func(w *wiring) { w.plain = true },

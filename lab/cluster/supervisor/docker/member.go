@@ -103,7 +103,8 @@ func (m *member) newManager() *found.Manager {
 	return &found.Manager{
 		Name:    found.Container,
 		Adopt:   found.AdoptAll,
-		Start:   []lab.Advice{lab.Here(m.cluster.docker("logs", "--tail", "50", m.name)), lab.Here(m.cluster.docker("start", m.name))},
+		Look:    []lab.Advice{lab.Here(m.cluster.docker("logs", "--tail", "50", m.name))},
+		Start:   []lab.Advice{lab.Here(m.cluster.docker("start", m.name))},
 		Save:    []lab.Advice{lab.Etcdrill("snapshot", "save")},
 		Restore: []lab.Advice{lab.Etcdrill("restore", "FILE")},
 		Rejoin:  lab.Comments("etcdrill can let it join again if every member has its data and its certificates on volumes"),

@@ -19,7 +19,8 @@ type missingMember struct {
 var errMissing = errors.New("its container doesn't exist")
 
 func (m missingMember) Inspect(context.Context) (supervisor.Inspection, error) {
-	note := found.Note{Blocks: true, What: errMissing.Error(), Fix: []lab.Advice{lab.Here(m.create), lab.Etcdrill("recover")}}
+	create := lab.Here(m.create).Does(lab.VerbUnblock, "")
+	note := found.Note{Blocks: true, What: errMissing.Error(), Fix: []lab.Advice{create, lab.Etcdrill("recover")}}
 	return supervisor.Unreachable(note), nil
 }
 

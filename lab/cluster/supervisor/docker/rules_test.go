@@ -45,7 +45,7 @@ func TestAContainerIsReadAsTheEngineHasIt(t *testing.T) {
 		{"State: {Running: false, Paused: true}", "docker unpause"},
 		{"State: {Restarting: true, OOMKilled: true}, HostConfig: {RestartPolicy: {Name: always}}", "free memory"},
 		{"State: {Running: false, Restarting: true, OOMKilled: true}, HostConfig: {Memory: 209715200}", "docker update --memory 400m"},
-		{"State: {Running: false, Error: no port, ExitCode: 128}", "started: no port Fix:[# once that is solved: docker start shop-a]"},
+		{"State: {Running: false, Error: no port, ExitCode: 128}", "started: no port Fix:[# solve that first docker start shop-a]"},
 		{"State: {Running: false}, Mounts: []", "keep its files: docker cp shop-a:/data"},
 		{"State: {Running: false}, HostConfig: {RestartPolicy: {Name: always}}", "{Held:true Started"},
 		{"NetworkSettings: {Networks: {z: {IPAddress: 192.0.2.1}}}", "Address:192.0.2.1"},

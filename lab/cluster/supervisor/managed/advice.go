@@ -4,7 +4,7 @@ import (
 	"slices"
 
 	"github.com/etcdrill/etcdrill/lab"
-	"github.com/etcdrill/etcdrill/lab/cluster/inspect/found"
+	"github.com/etcdrill/etcdrill/lab/cluster/supervisor"
 )
 
 const untried = "These steps follow the product's sources and documentation. They were not tried on the product itself."
@@ -13,7 +13,7 @@ func restoreOpenShift() []lab.Advice {
 	return []lab.Advice{
 		lab.Comment(untried),
 		lab.Comment("Follow \"Restoring to a previous cluster state\" for your release. On {all}:"),
-		lab.Script("cp -a /var/lib/etcd /var/lib/etcd.copy" + found.Stamp),
+		lab.Script("cp -a /var/lib/etcd /var/lib/etcd.copy" + supervisor.Stamp),
 		lab.Comment("If only the quorum is lost, quorum-restore.sh on the one with the newest data is enough. " +
 			"Otherwise, on every control plane:"),
 		lab.Script("/usr/local/bin/disable-etcd.sh"),
@@ -38,7 +38,7 @@ func restoreK0s() []lab.Advice {
 		lab.Comment(untried),
 		lab.Comment("k0s only restores an archive of `k0s backup`, so later writes are lost. If you have one, on {all}:"),
 		lab.Script("systemctl stop k0scontroller"),
-		lab.Script("mv /var/lib/k0s /var/lib/k0s.old" + found.Stamp),
+		lab.Script("mv /var/lib/k0s /var/lib/k0s.old" + supervisor.Stamp),
 		lab.Comment("On {first}, because it needs an empty data directory:"),
 		lab.Script("k0s restore ARCHIVE"),
 		lab.Comment("Start that one. The others join with a new token."),
@@ -62,7 +62,7 @@ func (p rancherProduct) join(to string) []lab.Advice {
 		lab.Comment("Set `server: https://" + to + ":" + p.port + "` and the token in its settings, and remove cluster-init, " +
 			"also from its unit. " +
 			"Otherwise it founds an empty cluster. Then:"),
-		lab.Script("mv {server}/db {server}/db.old" + found.Stamp),
+		lab.Script("mv {server}/db {server}/db.old" + supervisor.Stamp),
 		lab.Script("systemctl start --no-block " + p.unit),
 	}
 }
@@ -76,7 +76,7 @@ func (p rancherProduct) rejoin() []lab.Advice {
 func (p rancherProduct) restore() []lab.Advice {
 	reset := p.command + " server --cluster-reset"
 	return slices.Concat(lab.Comments(untried, "On {all}:"), p.stop(), []lab.Advice{
-		lab.Script("cp -a {server} {server}.copy" + found.Stamp),
+		lab.Script("cp -a {server} {server}.copy" + supervisor.Stamp),
 		lab.Comment("On {first}, remove `server:` from the settings, or it refuses the reset. " +
 			"Add the other flags of its unit to this command. " +
 			"If its data is intact and the newest, leave out the restore path: then the reset keeps that data. " +

@@ -7,24 +7,26 @@ import (
 	"github.com/etcdrill/etcdrill/lab"
 	"github.com/etcdrill/etcdrill/lab/cluster/inspect/found"
 	"github.com/etcdrill/etcdrill/lab/cluster/inspect/survey"
+	"github.com/etcdrill/etcdrill/lab/cluster/supervisor"
 )
 
 // list has all managers that we know. The first that fits counts.
 func list() []*found.Manager {
 	useEtcdctl := []lab.Advice{lab.Script("{etcdctl} snapshot save etcd-$(date +%s).db")} // It would overwrite a fixed name.
 	lookAtPod := []lab.Advice{lab.Script("crictl ps -a --name etcd"), lab.Script("journalctl -u kubelet -n 50")}
-	lookAtUnit := []lab.Advice{lab.Script("journalctl -u {unit} -n 50"), lab.Script("systemctl start {unit}")}
+	lookAtUnit := []lab.Advice{lab.Script("journalctl -u {unit} -n 50")}
+	startUnit := []lab.Advice{lab.Script("systemctl start {unit}")}
 	renewByHand := lab.Comments("issue a new certificate with your CA, and replace the file. etcd reads it for the next connection")
 
 	return []*found.Manager{
 		{
-			Name: "etcdrill", Start: lookAtUnit, Save: []lab.Advice{lab.Etcdrill("backup", "save")},
+			Name: "etcdrill", Look: lookAtUnit, Start: startUnit, Save: []lab.Advice{lab.Etcdrill("backup", "save")},
 			Restore: []lab.Advice{lab.Etcdrill("backup", "restore")},
 			Adopt:   found.AdoptAll,
 			Is:      func(_ *found.Reader, s *found.Server) bool { return strings.HasPrefix(s.Unit, "etcdrill-") },
 		},
 		{
-			Name: found.OpenShift, Start: append([]lab.Advice{lab.Script("oc get clusteroperator etcd")}, lookAtPod...),
+			Name: found.OpenShift, Look: append([]lab.Advice{lab.Script("oc get clusteroperator etcd")}, lookAtPod...),
 			Save:    []lab.Advice{lab.Script("/usr/local/bin/cluster-backup.sh /home/core/backup")},
 			Restore: restoreOpenShift(),
 			Rejoin:  lab.Comments("follow \"Replacing an unhealthy etcd member\" in the OpenShift documentation"),
@@ -36,7 +38,7 @@ func list() []*found.Manager {
 			Clients: found.PeerFiles,
 		},
 		{
-			Name: "kOps", Start: []lab.Advice{lab.Script("tail -n 50 /var/log/etcd.log"), lab.Script("crictl ps -a --name etcd-manager")},
+			Name: "kOps", Look: []lab.Advice{lab.Script("tail -n 50 /var/log/etcd.log"), lab.Script("crictl ps -a --name etcd-manager")},
 			Save:    lab.Comments("etcd-manager saves one every 15 minutes: etcd-manager-ctl --backup-store=URL list-backups"),
 			Restore: restoreKOps(),
 			Rejoin: lab.Comments("replace this control plane's etcd volume with an empty one, and keep the old one. " +
@@ -68,7 +70,8 @@ func list() []*found.Manager {
 			Is: func(_ *found.Reader, s *found.Server) bool { return s.BuiltIn },
 		},
 		{
-			Name: "k0s", Start: []lab.Advice{lab.Script("journalctl -u k0scontroller -n 50"), lab.Script("systemctl start k0scontroller")},
+			Name: "k0s", Look: []lab.Advice{lab.Script("journalctl -u k0scontroller -n 50")},
+			Start:   []lab.Advice{lab.Script("systemctl start k0scontroller")},
 			Save:    []lab.Advice{lab.Script("k0s backup --save-path=/root")},
 			Restore: restoreK0s(),
 			Rejoin: []lab.Advice{lab.Comment("on a controller that works: k0s etcd leave --peer-address ADDRESS"),
@@ -86,7 +89,7 @@ func list() []*found.Manager {
 			},
 		},
 		{
-			Name: "RKE1", Start: []lab.Advice{lab.Script("docker logs --tail 50 etcd"), lab.Script("docker start etcd")},
+			Name: "RKE1", Look: []lab.Advice{lab.Script("docker logs --tail 50 etcd")}, Start: []lab.Advice{lab.Script("docker start etcd")},
 			Save: []lab.Advice{lab.Script("rke etcd snapshot-save")}, Restore: []lab.Advice{lab.Script("rke etcd snapshot-restore --name NAME")},
 			Renew: []lab.Advice{lab.Script("rke cert rotate")},
 			Never: "recreate its containers by hand",
@@ -100,8 +103,8 @@ func list() []*found.Manager {
 			},
 		},
 		{
-			Name: found.Kubeadm, Start: lookAtPod, Save: useEtcdctl,
-			Restore: found.RestoreByHand(),
+			Name: found.Kubeadm, Look: lookAtPod, Save: useEtcdctl,
+			Restore: supervisor.RestoreByHand(),
 			Renew: []lab.Advice{lab.Script("kubeadm certs renew all"),
 				lab.Comment("then restart the static Pods: move their manifests out of /etc/kubernetes/manifests for 20 seconds. " +
 					"Copy admin.conf to " +
@@ -114,8 +117,8 @@ func list() []*found.Manager {
 			},
 		},
 		{
-			Name: "Kubespray", Start: lookAtUnit, Save: useEtcdctl,
-			Restore: append(found.RestoreByHand(), lab.Comment("avoid recover-control-plane.yml: it deletes the data, and then "+
+			Name: "Kubespray", Look: lookAtUnit, Start: startUnit, Save: useEtcdctl,
+			Restore: append(supervisor.RestoreByHand(), lab.Comment("avoid recover-control-plane.yml: it deletes the data, and then "+
 				"fails with etcd 3.6")),
 			Renew: lab.Comments("its certificates are valid for about 100 years. Remove those that are wrong, and run the playbook"),
 			Never: "change only /etc/etcd.env: the next run of the playbook undoes it",
@@ -129,7 +132,7 @@ func list() []*found.Manager {
 			},
 		},
 		{
-			Name: "etcdadm", Start: lookAtUnit, Save: useEtcdctl, Restore: found.RestoreByHand(),
+			Name: "etcdadm", Look: lookAtUnit, Start: startUnit, Save: useEtcdctl, Restore: supervisor.RestoreByHand(),
 			Renew: lab.Comments("issue new certificates with the CA in /etc/etcd/pki"),
 			Adopt: found.AdoptAll,
 			Is: func(_ *found.Reader, s *found.Server) bool {
@@ -140,7 +143,7 @@ func list() []*found.Manager {
 			},
 		},
 		{
-			Name: "a Pod of Kubernetes", Start: []lab.Advice{lab.Script("kubectl get pods -A | grep etcd")}, Save: useEtcdctl,
+			Name: "a Pod of Kubernetes", Look: []lab.Advice{lab.Script("kubectl get pods -A | grep etcd")}, Save: useEtcdctl,
 			Restore: lab.Comments("use the tool that created the Pod"),
 			Renew:   lab.Comments("use the tool that created the Pod"),
 			Never:   "mistake it for the etcd of the host's own cluster",
@@ -148,21 +151,21 @@ func list() []*found.Manager {
 			Is: func(_ *found.Reader, s *found.Server) bool { return s.InPod },
 		},
 		{
-			Name: found.Container, Start: []lab.Advice{lab.Script("docker ps -a"),
-				lab.Comment("check its mounts before it is recreated: its data may exist only in the container")}, Save: useEtcdctl,
-			Restore: found.RestoreByHand(), Renew: renewByHand,
+			Name: found.Container, Look: []lab.Advice{lab.Script("docker ps -a")}, Save: useEtcdctl,
+			Start:   lab.Comments("check its mounts before it is recreated: its data may exist only in the container"),
+			Restore: supervisor.RestoreByHand(), Renew: renewByHand,
 			Never: "recreate the container before checking its mounts",
 			Adopt: found.AdoptAll,
 			Is:    func(_ *found.Reader, s *found.Server) bool { return s.Container != "" },
 		},
 		{
-			Name: found.Unit, Start: lookAtUnit, Save: useEtcdctl, Restore: found.RestoreByHand(), Renew: renewByHand,
+			Name: found.Unit, Look: lookAtUnit, Start: startUnit, Save: useEtcdctl, Restore: supervisor.RestoreByHand(), Renew: renewByHand,
 			Adopt: found.AdoptAll,
 			Is:    func(_ *found.Reader, s *found.Server) bool { return s.Unit != "" },
 		},
 		{
-			Name: found.Unknown, Start: lab.Comments("read the output of etcd, and start it in the way that it was started before"),
-			Save: useEtcdctl, Restore: found.RestoreByHand(), Renew: renewByHand,
+			Name: found.Unknown, Look: lab.Comments("read the output of etcd"), Start: lab.Comments("start it in the way that it was started before"),
+			Save: useEtcdctl, Restore: supervisor.RestoreByHand(), Renew: renewByHand,
 			Adopt: found.AdoptNothing, AdoptWhy: "nothing shows what starts it",
 			Is: func(*found.Reader, *found.Server) bool { return true },
 		},
@@ -174,7 +177,8 @@ func rancher(name, command, unit, port string, is func(*found.Reader, *found.Ser
 	product := rancherProduct{command: command, unit: unit, port: port}
 	dir := "/var/lib/rancher/" + command
 	return &found.Manager{
-		Name: name, Start: []lab.Advice{lab.Script("journalctl -u " + unit + " -n 50"), lab.Script("systemctl start " + unit)},
+		Name: name, Look: []lab.Advice{lab.Script("journalctl -u " + unit + " -n 50")},
+		Start:   []lab.Advice{lab.Script("systemctl start " + unit)},
 		Save:    []lab.Advice{lab.Script(command + " etcd-snapshot save")},
 		Restore: product.restore(),
 		Rejoin:  product.rejoin(),

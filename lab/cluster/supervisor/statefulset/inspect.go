@@ -114,7 +114,7 @@ func (p *pod) newManager() *found.Manager {
 	return &found.Manager{
 		Name:  "a StatefulSet",
 		Adopt: found.AdoptAll,
-		Start: []lab.Advice{lab.Here(p.set.kubectl("logs", p.name, "-c", p.set.container, "--tail", "50")),
+		Look: []lab.Advice{lab.Here(p.set.kubectl("logs", p.name, "-c", p.set.container, "--tail", "50")),
 			lab.Here(p.set.kubectl("describe", "pod", p.name))},
 		Save:    []lab.Advice{lab.Etcdrill("snapshot", "save", "--survivor", "--member", p.name)},
 		Restore: []lab.Advice{lab.Etcdrill("restore", "FILE")},

@@ -1,4 +1,4 @@
-package found
+package supervisor
 
 import (
 	"cmp"
@@ -7,9 +7,10 @@ import (
 
 	"github.com/etcdrill/etcdrill/lab"
 	"github.com/etcdrill/etcdrill/lab/base/address"
+	"github.com/etcdrill/etcdrill/lab/cluster/inspect/found"
 )
 
-// The steps of a restore by hand, for Manager. A command has a line of its own, because comments are wrapped.
+// The steps of a restore by hand, for found.Manager. A command has a line of its own, because comments are wrapped.
 
 // Stamp ends the name of a copy, so that a second attempt doesn't move data into the first.
 const Stamp = ".$(date +%s)"
@@ -47,26 +48,20 @@ func RestoreInContainers() []lab.Advice {
 	}
 }
 
-// HostedServer is a server with the name of its host.
-type HostedServer struct {
-	Host string
-	*Server
-}
-
 // AdviseRestore fills in the steps of a restore for the servers of a cluster.
-func AdviseRestore(servers []HostedServer) []lab.Advice {
+func AdviseRestore(servers []found.HostedServer) []lab.Advice {
 	servers = slices.Clone(servers)
-	slices.SortStableFunc(servers, func(a, b HostedServer) int { return cmp.Compare(b.progress(), a.progress()) })
+	slices.SortStableFunc(servers, func(a, b found.HostedServer) int { return cmp.Compare(readProgress(b), readProgress(a)) })
 	first := servers[0]
 
 	var hosts, peers []string
 	for _, s := range servers {
 		hosts = append(hosts, s.Host)
-		peers = append(peers, s.memberName()+"="+s.peerURL())
+		peers = append(peers, s.NameOrPlaceholder()+"="+s.PeerURLOrPlaceholder())
 	}
 	cluster := strings.NewReplacer("{all}", strings.Join(hosts, ", "), "{first}", first.Host,
 		"{others}", cmp.Or(strings.Join(hosts[1:], ", "), "any other server"),
-		"{address}", cmp.Or(address.Host(first.peerURL()), first.Host), "{peers}", lab.Quote([]string{strings.Join(peers, ",")}))
+		"{address}", cmp.Or(address.Host(first.PeerURLOrPlaceholder()), first.Host), "{peers}", lab.Quote([]string{strings.Join(peers, ",")}))
 
 	steps := lab.FillAdvice(first.Manager.Restore, cluster)
 	byHand := RestoreByHand()
@@ -82,14 +77,10 @@ func AdviseRestore(servers []HostedServer) []lab.Advice {
 	return append(out, steps[end:]...)
 }
 
-// progress is how much of the log a server with intact data has applied.
-func (s *Server) progress() uint64 {
+// readProgress is how much of the log a server with intact data has applied.
+func readProgress(s found.HostedServer) uint64 {
 	if s.Cause.IsDamage() {
 		return 0
 	}
 	return max(s.Answer.Status.Applied, s.Stored.Applied)
 }
-
-func (s *Server) memberName() string { return cmp.Or(s.Settings.Name, "NAME") }
-
-func (s *Server) peerURL() string { return cmp.Or(s.Settings.AdvertisedPeerURLs()[0], "URL") }
