@@ -50,7 +50,7 @@ func (a commands) explainCluster(ctx context.Context, name string) error {
 	if x.Verdict != lab.Pass {
 		return a.endDiagnosis(x.Diagnosis, &recovering, lab.Here(a.Repeating()))
 	}
-	if x.reach != "" && !a.Quiet {
+	if x.reach != "" && a.Verbose {
 		cli.PrintColumns(a.Err, "", 0, x.reach)
 	}
 	return nil
@@ -144,7 +144,7 @@ func (a commands) examineHosts(ctx context.Context, see func(context.Context) []
 	x := examination{Diagnosis: plan.Advise(taken.Diagnose()), recovering: recovering}
 	for i, h := range taken.Hosts {
 		at := slices.IndexFunc(h.Servers, func(s *found.Server) bool { return s.PID != 0 && s.Data == survey.Present })
-		if at >= 0 && x.reach == "" {
+		if at >= 0 && x.reach == "" && a.Verbose {
 			x.reach = datadir.DescribeReach(ctx, hosts[i], h.Servers[at].WALDir)
 		}
 	}
