@@ -24,6 +24,8 @@ type Adopt struct {
 	User         string `yaml:"user" doc:"user of the cluster, if it asks for passwords"`
 	PasswordFile string `yaml:"password-file" input:"path" doc:"file on this machine with the password of the user (default: etcdrill asks for it)"`
 	Password     string `yaml:"-" json:"-"` // instead of PasswordFile
+	// CAKeys are files on this machine with the keys of CAs that no host has.
+	CAKeys []string `yaml:"-" json:"-"`
 
 	// Confirmed is the name that --confirm gave.
 	Confirmed string `yaml:"-"`

@@ -29,7 +29,7 @@ func (p *rulePlatform) describeSeen() string {
 	text := ruletest.Show(found.Host{Problem: h.Problem, Notes: h.Notes})
 	for _, s := range h.Servers {
 		record := s.Record
-		record.Free, record.Size, record.FreeForUploads = 0, 0, 0 // They are those of this machine's disk.
+		record.Free, record.Size = 0, 0 // They are those of this machine's disk.
 		text += " " + ruletest.Show(s.Process(), record, s.NextStart, "restarts:", !s.Restriction().NoRestart,
 			"aside:", supervisor.NewVolume(s, found.Command{}).AsideDir)
 	}

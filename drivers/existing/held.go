@@ -94,6 +94,7 @@ func (s *Site) findHeld(ctx context.Context) (*lab.Cluster, error) {
 		return nil, withoutLab(err)
 	}
 	c.Spec.Adopt.Direct.Inventory = s.direct.Inventory
+	c.Spec.Adopt.CAKeys = s.options.Access.CAKeys
 
 	all, err := operation.List(c)
 	if err != nil {

@@ -214,6 +214,8 @@ func (l *linuxLab) newService(n Node, m *lab.Node, usual lab.Service) lab.Servic
 		return supervisors.NewService(l.Cluster, m.Host, n.program(l.ID, lab.ProgramEtcd, true), usual)
 	case l.Spec.IsDirect() && n.Found.server != nil: // A single command previews its change at once. A lab may be used much later.
 		return previewService{usual, n.Found.server}
+	case n.isInstalled() && !l.Spec.Target().Adopt.Empty:
+		return plannedService{Service: usual, lab: l, node: n}
 	}
 	return usual
 }
@@ -281,11 +283,6 @@ type previewService struct {
 
 // Server returns a copy of what was found.
 func (p previewService) Server() *found.Server { return new(*p.server) }
-
-// ReadEtcdVersion returns the minor version of the etcd that the host would start, or nothing if that is unknown.
-func (p previewService) ReadEtcdVersion(ctx context.Context, h lab.Host) string {
-	return p.server.ReadInstalledRelease(ctx, h)
-}
 
 // hasOwnAddresses is only known while the member is being adopted.
 func (f *Found) hasOwnAddresses() bool {

@@ -1,7 +1,6 @@
 package linux
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -15,7 +14,6 @@ import (
 
 	"github.com/etcdrill/etcdrill/lab"
 	"github.com/etcdrill/etcdrill/lab/base/address"
-	"github.com/etcdrill/etcdrill/lab/base/pki"
 	"github.com/etcdrill/etcdrill/lab/cluster/supervisor"
 	"github.com/etcdrill/etcdrill/lab/etcd"
 	"github.com/etcdrill/etcdrill/lab/etcd/settings"
@@ -211,38 +209,6 @@ func (n Node) installEtcd(ctx context.Context, h lab.Host, arch string, putFiles
 	return err
 }
 
-// issuePairs puts certificates for clients and peers on a spare host, unless there are some.
-func (l *linuxLab) issuePairs(ctx context.Context, h lab.Host, n Node) error {
-	model := l.record.Nodes[0].Found
-	for _, p := range settings.ListPairs(model.Start, n.Found.Start) {
-		if _, err := lab.ReadFile(ctx, h, p.Cert); !errors.Is(err, fs.ErrNotExist) {
-			if err != nil {
-				return err
-			}
-			continue
-		}
-		trust, err := lab.ReadFile(ctx, l.raw[0], p.Issuer)
-		if err != nil {
-			return err
-		}
-		key, request, err := pki.NewRequest(cmp.Or(p.CommonName, n.Found.Name), append(p.ListNames(n.Found.Name, n.Addr), address.Host(n.Found.PeerURL))...)
-		if err != nil {
-			return err
-		}
-		cert, err := l.signRequest(ctx, p.Issuer, request)
-		if errors.Is(err, fs.ErrNotExist) {
-			return fmt.Errorf("%s needs a certificate, but no host has the key of %s. Put %s and %s there yourself, and %s", n.Name, p.Issuer, p.Cert, p.Key, p.CA)
-		}
-		if err != nil {
-			return err
-		}
-		if err := errors.Join(lab.WriteFile(ctx, h, p.CA, 0o644, trust), lab.WriteFile(ctx, h, p.Key, 0o600, key), lab.WriteFile(ctx, h, p.Cert, 0o644, cert)); err != nil {
-			return err
-		}
-	}
-	return nil
-}
-
 // copyCommonFiles gives a spare host the files that all members need, see etcd.ListCommonFiles.
 func (l *linuxLab) copyCommonFiles(ctx context.Context, h lab.Host, n Node) error {
 	to := settings.ListCommonFiles(n.Found.All)
@@ -256,38 +222,6 @@ func (l *linuxLab) copyCommonFiles(ctx context.Context, h lab.Host, n Node) erro
 		}
 	}
 	return nil
-}
-
-// SignWord is the hidden first argument with which an executable is to call Sign.
-const SignWord = "__sign"
-
-// Sign signs the request on standard input, on the host that has the key of the CA. So that key
-// never leaves its host. The arguments are the files of the CA. It returns the exit code.
-func Sign(args []string) int {
-	cert, err := pki.SignRequest(args, os.Stdin)
-	if err != nil {
-		fmt.Fprintln(os.Stderr, err)
-		return 1
-	}
-	os.Stdout.Write(cert)
-	return 0
-}
-
-// signRequest lets the first member's host that has the key of a CA sign. The error matches
-// fs.ErrNotExist if there is none.
-func (l *linuxLab) signRequest(ctx context.Context, ca string, request []byte) ([]byte, error) {
-	for i, n := range l.record.Nodes[:l.record.Spec.Members] {
-		script := `for f; do [ -e "$f" ] && echo "$f" && exit; done; :`
-		out, err := l.raw[i].Run(ctx, lab.Cmd{Dir: "/", Argv: append([]string{"sh", "-c", script, "sh"}, pki.ListKeyFiles(ca)...)})
-		if err != nil {
-			return nil, err
-		}
-		if key := strings.TrimSpace(string(out.Stdout)); key != "" {
-			out, err = l.raw[i].Run(ctx, lab.Cmd{Dir: "/", Argv: []string{path.Join(n.bin(), "etcdrill"), SignWord, ca, key}, Stdin: strings.NewReader(string(request))})
-			return out.Stdout, err
-		}
-	}
-	return nil, fs.ErrNotExist
 }
 
 // sortNodes puts the nodes with an etcd first, members before spare ones. Their hosts move along.

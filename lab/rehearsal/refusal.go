@@ -5,6 +5,7 @@ import (
 	"errors"
 
 	"github.com/etcdrill/etcdrill/lab"
+	"github.com/etcdrill/etcdrill/lab/cluster/inspect/survey"
 	"github.com/etcdrill/etcdrill/lab/cluster/operation"
 )
 
@@ -32,6 +33,16 @@ func VerifyRehearsable(ctx context.Context, original *lab.Env, k operation.Kind,
 		}
 	}
 	return refuseUnevenChanges(ctx, original, look)
+}
+
+// VerifyEquipped returns only the refusal for what the original lacks. It is for an operation that is also rehearsed before it is
+// needed, when the original has nothing to plan.
+func VerifyEquipped(ctx context.Context, original *lab.Env, change *operation.Change) error {
+	_, err := change.Plan(ctx, original)
+	if lacking, ok := errors.AsType[*survey.LackError](err); ok {
+		return lacking
+	}
+	return ctx.Err()
 }
 
 // refuseUnevenChanges is needed because a member of a lab may have a setting with which it has never started, and can't.

@@ -91,6 +91,8 @@ func Main(args []string) (handled bool, code int) {
 		return true, host.Identify(args[2:])
 	case linux.AgentWord:
 		return true, runWithConfig(args[2:], linux.RunAgent)
+	case linux.RequestWord:
+		return true, linux.Request(args[2:])
 	case linux.SignWord:
 		return true, linux.Sign(args[2:])
 	case kind.CreateWord:

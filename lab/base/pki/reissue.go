@@ -67,7 +67,11 @@ func (p *PKI) SignAgain(cert []byte, change func(*x509.Certificate)) ([]byte, er
 	if err != nil {
 		return nil, err
 	}
-	until := time.Now().Add(was.NotAfter.Sub(was.NotBefore) - Early)
+	lifetime := was.NotAfter.Sub(was.NotBefore) - Early
+	if lifetime < time.Minute { // The new certificate would expire before anything could use it.
+		lifetime = 365 * 24 * time.Hour
+	}
+	until := time.Now().Add(lifetime)
 	if until.After(p.Until()) {
 		until = p.Until()
 	}

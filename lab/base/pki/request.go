@@ -1,65 +1,73 @@
 package pki
 
 import (
+	"bytes"
+	"crypto"
 	"crypto/ecdsa"
 	"crypto/elliptic"
 	"crypto/rand"
-	"crypto/tls"
 	"crypto/x509"
 	"crypto/x509/pkix"
 	"errors"
-	"io"
-	"net"
+	"fmt"
+	"io/fs"
+	"os"
+	"path/filepath"
+
+	"github.com/etcdrill/etcdrill/lab"
 )
 
-// NewRequest makes a key, and a request for a certificate that is good for servers and clients.
+// NewRequest makes a request for a certificate of the key in a file of this machine. It creates the key, unless there is one.
 // names are host names or addresses.
-func NewRequest(name string, names ...string) (key, request []byte, err error) {
-	private, err := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)
+func NewRequest(keyFile, commonName string, names ...string) ([]byte, error) {
+	key, err := readOrCreateKey(keyFile)
 	if err != nil {
-		return nil, nil, err
+		return nil, fmt.Errorf("%s: %w", keyFile, err)
 	}
-	t := &x509.CertificateRequest{Subject: pkix.Name{CommonName: name}}
-	for _, n := range names {
-		if ip := net.ParseIP(n); ip != nil {
-			t.IPAddresses = append(t.IPAddresses, ip)
-		} else {
-			t.DNSNames = append(t.DNSNames, n)
-		}
+	var named x509.Certificate
+	for _, name := range names {
+		AddName(&named, name)
 	}
-	request, err = x509.CreateCertificateRequest(rand.Reader, t, private)
-	if err != nil {
-		return nil, nil, err
-	}
-	key, err = keyPEM(private)
-	return key, request, err
+	request := &x509.CertificateRequest{Subject: pkix.Name{CommonName: commonName}, DNSNames: named.DNSNames, IPAddresses: named.IPAddresses}
+	return x509.CreateCertificateRequest(rand.Reader, request, key)
 }
 
-// SignRequest signs a request of NewRequest. ca are the files with the certificate and the key of
-// a CA. The certificate is valid as long as the CA, because nothing renews it.
-func SignRequest(ca []string, from io.Reader) ([]byte, error) {
-	if len(ca) != 2 {
-		return nil, errors.New("expected a CA certificate and its key")
+func readOrCreateKey(file string) (crypto.Signer, error) {
+	text, err := os.ReadFile(file)
+	if err == nil {
+		return parseKey(text)
 	}
-	issuer, err := tls.LoadX509KeyPair(ca[0], ca[1])
+	if !errors.Is(err, fs.ErrNotExist) {
+		return nil, err
+	}
+
+	key, err := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)
 	if err != nil {
 		return nil, err
 	}
-	data, err := io.ReadAll(from)
-	if err != nil {
+	if text, err = keyPEM(key); err != nil {
 		return nil, err
 	}
-	r, err := x509.ParseCertificateRequest(data)
+	if err := os.MkdirAll(filepath.Dir(file), 0o755); err != nil {
+		return nil, err
+	}
+	return key, lab.ReplaceFile(file, 0o600, bytes.NewReader(text), true)
+}
+
+// SignRequest makes a certificate for servers and clients from a request of NewRequest. It is valid as long as the CA, because
+// nothing renews it.
+func (p *PKI) SignRequest(request []byte) ([]byte, error) {
+	r, err := x509.ParseCertificateRequest(request)
 	if err == nil {
 		err = r.CheckSignature()
 	}
 	if err != nil {
 		return nil, err
 	}
-	t := template(r.Subject.CommonName, issuer.Leaf.NotAfter)
+	t := template(r.Subject.CommonName, p.Until())
 	t.DNSNames, t.IPAddresses = r.DNSNames, r.IPAddresses
 	t.ExtKeyUsage = []x509.ExtKeyUsage{x509.ExtKeyUsageServerAuth, x509.ExtKeyUsageClientAuth}
-	der, err := x509.CreateCertificate(rand.Reader, t, issuer.Leaf, r.PublicKey, issuer.PrivateKey)
+	der, err := x509.CreateCertificate(rand.Reader, t, p.ca, r.PublicKey, p.key)
 	if err != nil {
 		return nil, err
 	}

@@ -9,6 +9,7 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"github.com/etcdrill/etcdrill/lab"
+	"github.com/etcdrill/etcdrill/lab/base/versions"
 	"github.com/etcdrill/etcdrill/lab/etcd"
 )
 
@@ -17,6 +18,8 @@ type Outline struct {
 	Size   int64
 	Users  Users // without their roles' names
 	Alarms []string
+	// Storage is as in Database.
+	Storage string `json:",omitempty"`
 }
 
 // ReadOutline reads a few pages of a member's database, unless f has them. The outline is empty if that is missing or damaged.
@@ -62,5 +65,11 @@ func (d *storedDatabase) readOutline() (Outline, error) {
 		o.Alarms = append(o.Alarms, alarm.GetAlarm().String())
 		return true
 	})
-	return o, cmp.Or(noSwitch, noUsers, noAlarms, damaged)
+	noStorage := d.backwards("meta", func(key, value []byte) bool {
+		if string(key) == "storageVersion" {
+			o.Storage = versions.Minor(string(value))
+		}
+		return o.Storage == ""
+	})
+	return o, cmp.Or(noSwitch, noUsers, noAlarms, noStorage, damaged)
 }

@@ -36,18 +36,10 @@ func (g *Grow) Decide(ctx context.Context, e *lab.Env, reader *survey.Reader) (e
 		only.Unknown = "it was a side of a split brain"
 		g.Decided.Only = append(g.Decided.Only, only)
 	}
-	if err := checkNewHosts(ctx, e, g.Decided.Was, g.Decided.Join); err != nil {
+	if err := checkNewHosts(ctx, reader, g.Decided.Was, g.Decided.Join); err != nil {
 		return err
 	}
 	return noteListing(ctx, e, g.Decided.Was, g.Decided.Join)
-}
-
-// checkNewHosts tests on the hosts that they can run a member, and reach the others.
-func checkNewHosts(ctx context.Context, e *lab.Env, was state.Cluster, names []string) error {
-	if err := was.CheckBinaries(ctx, e, names); err != nil {
-		return err
-	}
-	return was.CheckPeers(ctx, e, names)
 }
 
 func (g *Grow) Steps(e *lab.Env) ([]operation.Step, error) {

@@ -46,7 +46,7 @@ func (r *Repair) Decide(ctx context.Context, e *lab.Env, reader *survey.Reader) 
 	if err != nil {
 		return err
 	}
-	if err := r.Decided.Was.RefuseOlderBinaries(ctx, e, r.Decided.Wrong); err != nil {
+	if err := checkRejoins(ctx, reader, r.Decided.Was, r.Decided.Wrong); err != nil {
 		return err
 	}
 	return decide.CheckLeaving(ctx, reader, r.Decided.Wrong, r.Decided.Only)

@@ -26,7 +26,7 @@ type Replace struct {
 }
 
 // Decide implements operation.Operation.
-func (r *Replace) Decide(ctx context.Context, e *lab.Env, reader *survey.Reader) error {
+func (r *Replace) Decide(ctx context.Context, _ *lab.Env, reader *survey.Reader) error {
 	out, err := decide.Name(ctx, reader, r.Member)
 	if err != nil {
 		return err
@@ -40,9 +40,9 @@ func (r *Replace) Decide(ctx context.Context, e *lab.Env, reader *survey.Reader)
 		return err
 	}
 	if in == out {
-		err = r.Decided.Was.RefuseOlderBinaries(ctx, e, []string{in})
+		err = checkRejoins(ctx, reader, r.Decided.Was, []string{in})
 	} else {
-		err = checkNewHosts(ctx, e, r.Decided.Was, []string{in})
+		err = checkNewHosts(ctx, reader, r.Decided.Was, []string{in})
 	}
 	if err != nil {
 		return err

@@ -98,10 +98,7 @@ func (s *Switch) decideFreeze(ctx context.Context, e *lab.Env, reader *survey.Re
 	for _, st := range look {
 		r.Decided.Size = max(r.Decided.Size, st.DBSize)
 	}
-	if err := r.CheckRoom(ctx, e, nil); err != nil {
-		return err
-	}
-	if err := control.CheckFreeSpace(ctx, source, source.Host.Dir(), r.Decided.Size); err != nil {
+	if err := r.CheckNeeds(ctx, e, reader, "", source.Name); err != nil {
 		return err
 	}
 	plan.Restore = r.Decided

@@ -98,7 +98,7 @@ func (s *Switch) Decide(ctx context.Context, e *lab.Env, reader *survey.Reader) 
 	if len(join) == 0 {
 		return lab.Failf("%s are already members. Use `%s` to remove the others", strings.Join(s.To, ", "), lab.StepCommand("member", "shrink"))
 	}
-	if err := checkJoining(ctx, e, reader, was, join); err != nil {
+	if err := checkJoining(ctx, reader, was, join); err != nil {
 		return err
 	}
 	was.SortForChange(leave)
@@ -122,11 +122,16 @@ func (s *Switch) Decide(ctx context.Context, e *lab.Env, reader *survey.Reader) 
 	return err
 }
 
-func checkJoining(ctx context.Context, e *lab.Env, reader *survey.Reader, was state.Cluster, join []string) error {
+func checkJoining(ctx context.Context, reader *survey.Reader, was state.Cluster, join []string) error {
 	if err := decide.Check(ctx, reader, func(p *plan.Planner) error { return p.CheckJoining(was, join) }); err != nil {
 		return err
 	}
-	return was.CheckBinaries(ctx, e, join)
+	demands := members.DemandNewHosts(reader, was, join)
+	for r, demand := range demands {
+		demand.Peers = nil // Only one of the methods needs their trust, and CheckPeers says that.
+		demands[r] = demand
+	}
+	return decide.CheckNeeds(ctx, reader, demands)
 }
 
 func (s *Switch) checkLeaving(ctx context.Context, reader *survey.Reader, was state.Cluster, leave []string) ([]state.OnlyCopy, error) {

@@ -44,8 +44,11 @@ func (p *Planner) Replace(out, in string, force bool) (Replace, error) {
 	if err != nil {
 		return Replace{}, err
 	}
-	only, err := p.CheckOnlyCopies(was, []string{out}, was.FindHeir(out), force)
-	return Replace{Was: was, Out: out, In: in, Dead: leaving.Down, Only: only}, err
+	d := Replace{Was: was, Out: out, In: in, Dead: leaving.Down}
+	if heir := was.FindHeir(out); heir != "" { // The only member hands all its data to the new one before it leaves.
+		d.Only, err = p.CheckOnlyCopies(was, []string{out}, heir, force)
+	}
+	return d, err
 }
 
 // Grow is the plan of that operation.

@@ -54,6 +54,8 @@ func (q *RecoverQuorum) Decide(ctx context.Context, e *lab.Env, reader *survey.R
 
 	q.Follow(d)
 	switch {
+	case d.Majority != nil:
+		return checkStarts(ctx, reader, *d.Majority)
 	case d.Survivor != nil:
 		q.parts[0].Operation.(*SaveSurvivor).surveyed = reader
 		return restore.Precheck(ctx, e, reader, d.Survivor.Survivor, d.Nodes)

@@ -10,6 +10,7 @@ import (
 	"github.com/etcdrill/etcdrill/lab"
 	"github.com/etcdrill/etcdrill/lab/base/address"
 	"github.com/etcdrill/etcdrill/lab/cluster/inspect/survey"
+	"github.com/etcdrill/etcdrill/lab/recovery/internal/decide"
 	"github.com/etcdrill/etcdrill/lab/recovery/plan"
 	"github.com/etcdrill/etcdrill/lab/recovery/quorum"
 	"github.com/etcdrill/etcdrill/lab/recovery/state"
@@ -101,8 +102,11 @@ func (r *Readdress) Decide(ctx context.Context, e *lab.Env, reader *survey.Reade
 		}
 		all = append(all, found...)
 	}
-	certificates, err := planCertificates(ctx, all, d.Changes)
+	certificates, unsigned, err := planCertificates(ctx, all, d.Changes, e.Spec.Target().Adopt.CAKeys)
 	if err != nil {
+		return err
+	}
+	if err := checkNeeds(ctx, reader, d.Members, unsigned); err != nil {
 		return err
 	}
 	for i, h := range d.Hosts {
@@ -110,6 +114,19 @@ func (r *Readdress) Decide(ctx context.Context, e *lab.Env, reader *survey.Reade
 	}
 	r.Decided = d
 	return nil
+}
+
+// checkNeeds refuses with all that the members lack, together with the certificates that nobody can sign.
+func checkNeeds(ctx context.Context, reader *survey.Reader, members []string, unsigned survey.Lacks) error {
+	demands := decide.Demands{}
+	for _, r := range reader.Records.Named(members...) {
+		demands[r] = survey.Demand{Role: survey.Moves}
+	}
+	lacks, err := decide.ListLacks(ctx, reader, demands)
+	if err != nil {
+		return err
+	}
+	return decide.RefuseLacks(reader, append(lacks, unsigned...))
 }
 
 // planMembers decides in which order the members get their new addresses, and how they start if there is no quorum.

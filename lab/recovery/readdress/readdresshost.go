@@ -16,6 +16,7 @@ import (
 	"github.com/etcdrill/etcdrill/lab/base/address"
 	"github.com/etcdrill/etcdrill/lab/base/hostfs"
 	"github.com/etcdrill/etcdrill/lab/base/pki"
+	"github.com/etcdrill/etcdrill/lab/cluster/inspect/survey"
 	"github.com/etcdrill/etcdrill/lab/kube"
 )
 
@@ -31,9 +32,10 @@ type HostChange struct {
 // CertificateReissued is a certificate that names the old address of a host or the new one, and needs both. An
 // authority on one of the hosts can sign it again.
 type CertificateReissued struct {
-	File    string
-	By      string // node with the authority
-	CA, Key string // its files there
+	File string
+	By   string // node with the authority
+	CA   string // its file there
+	pki.CAKey
 	Address string // that it lacks
 }
 
@@ -132,9 +134,10 @@ find "$@" -maxdepth 1 -type f -size -64k -exec grep -sl 'BEGIN CERTIFICATE' {} +
 }
 
 // planCertificates finds the certificates that name an old address or its new one, but not both, and who can sign
-// them again.
-func planCertificates(ctx context.Context, all []certificate, changes []address.Change) (map[string][]CertificateReissued, error) {
-	out := map[string][]CertificateReissued{}
+// them again. local are the CA keys on this machine.
+func planCertificates(ctx context.Context, all []certificate, changes []address.Change, local []string,
+) (out map[string][]CertificateReissued, unsigned survey.Lacks, err error) {
+	out = map[string][]CertificateReissued{}
 	keys := map[string]CertificateReissued{} // by the certificate of their authority
 	var missing []string
 	for _, c := range all {
@@ -160,8 +163,8 @@ func planCertificates(ctx context.Context, all []certificate, changes []address.
 				found, known := keys[string(authority.Raw)]
 				if !known || found.Key == "" {
 					found = CertificateReissued{By: ca.node.Name, CA: ca.file}
-					if found.Key, err = pki.FindKey(ctx, ca.node.Host, ca.file, authority); err != nil {
-						return nil, err
+					if found.CAKey, err = pki.FindKey(ctx, ca.node.Host, ca.file, authority, local); err != nil {
+						return nil, nil, err
 					}
 					keys[string(authority.Raw)] = found
 				}
@@ -179,9 +182,12 @@ func planCertificates(ctx context.Context, all []certificate, changes []address.
 		}
 	}
 	if len(missing) > 0 {
-		return nil, lab.Failf("no host has the key of the CA that signed these certificates:\n  %s\nPut the CA key next to the CA certificate on one host, such as ca.key next to ca.crt or ca-key.pem next to ca.pem, until this is done. Or issue certificates for both addresses. Until then, `serve-only` gets the cluster serving again", strings.Join(missing, "\n  "))
+		what := fmt.Sprintf("no host has the key of the CA that signed these certificates:\n  %s\nUntil they are valid for both addresses, "+
+			"`serve-only` gets the cluster serving again. Issue them yourself, or put the CA key next to the CA certificate on one host, "+
+			"such as ca.key next to ca.crt or ca-key.pem next to ca.pem", strings.Join(missing, "\n  "))
+		unsigned = survey.Lacks{{Kind: survey.LackOfCAKey, What: what, IsCertain: true}}
 	}
-	return out, nil
+	return out, unsigned, nil
 }
 
 // keptDir has the files of a host as they were.
@@ -227,7 +233,7 @@ func (r *Readdress) reissue(ctx context.Context, e *lab.Env, m *lab.Node, all []
 		if err != nil {
 			return err
 		}
-		authority, err := pki.ReadFromHost(ctx, by.Host, c.CA, c.Key)
+		authority, err := c.Load(ctx, by.Host, c.CA, e.Spec.Target().Adopt.CAKeys)
 		if err != nil {
 			return err
 		}

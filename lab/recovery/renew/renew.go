@@ -1,4 +1,4 @@
-// Package renew has the operation that signs expired or refused certificates again, with the CA that one of the hosts has.
+// Package renew has the operation that signs expired or refused certificates again, with the CA of the cluster.
 package renew
 
 import (
@@ -82,7 +82,7 @@ type Renewal struct {
 	File
 	Until time.Time // of the old one
 	CA    File
-	Key   string // on the node of the CA
+	pki.CAKey
 }
 
 // Decide finds the key of each certificate's CA.
@@ -93,7 +93,7 @@ func (c *Certificates) Decide(ctx context.Context, e *lab.Env, _ *survey.Reader)
 		if err != nil {
 			return err
 		}
-		key, err := pki.FindKey(ctx, m.Host, ca.Path, cert)
+		key, err := pki.FindKey(ctx, m.Host, ca.Path, cert, e.Spec.Target().Adopt.CAKeys)
 		if err != nil {
 			return err
 		}
@@ -115,13 +115,13 @@ func (c *Certificates) Decide(ctx context.Context, e *lab.Env, _ *survey.Reader)
 			fits = func(a authority) bool { return a.cert.Equal(trusted) }
 		}
 		fitting := slices.DeleteFunc(slices.Clone(cas), func(a authority) bool { return !a.isValid() || !fits(a) })
-		if at := slices.IndexFunc(fitting, func(a authority) bool { return a.key != "" }); at >= 0 {
+		if at := slices.IndexFunc(fitting, func(a authority) bool { return a.key.IsFound() }); at >= 0 {
 			c.Decided.Renewals = append(c.Decided.Renewals, Renewal{f, cert.NotAfter, fitting[at].File, fitting[at].key})
 		} else {
 			missing.add(f, fitting)
 		}
 	}
-	return missing.refuse()
+	return missing.listLacks().Refuse(e.Spec.Target())
 }
 
 // Steps has one step for each node.
@@ -188,7 +188,7 @@ func (c *Certificates) renew(ctx context.Context, e *lab.Env, r Renewal) error {
 	if err != nil {
 		return err
 	}
-	ca, err := pki.ReadFromHost(ctx, nodes[0].Host, r.CA.Path, r.Key)
+	ca, err := r.Load(ctx, nodes[0].Host, r.CA.Path, e.Spec.Target().Adopt.CAKeys)
 	if err != nil {
 		return err
 	}

@@ -47,7 +47,7 @@ func TestRenewCertificates(t *testing.T) {
 		return op, operation.Run(t.Context(), b.Env, renew.Name, op, o)
 	}
 
-	copyKey := "Copy the CA key to " + filepath.Join(dir, "ca.key") + " on m1"
+	copyKey := "copy the CA key to " + filepath.Join(dir, "ca.key") + " on m1"
 	if _, err := run(operation.Options{}); err == nil || !strings.Contains(err.Error(), copyKey) {
 		t.Fatalf("without the key of the CA: %v", err)
 	}

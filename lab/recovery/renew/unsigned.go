@@ -2,23 +2,26 @@ package renew
 
 import (
 	"crypto/x509"
+	"fmt"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/etcdrill/etcdrill/lab"
 	"github.com/etcdrill/etcdrill/lab/base/pki"
+	"github.com/etcdrill/etcdrill/lab/cluster/inspect/survey"
 )
 
 // authority is a CA on a node.
 type authority struct {
 	File
 	cert *x509.Certificate
-	key  string // empty if its key isn't in the same directory
+	key  pki.CAKey
 }
 
 func (a authority) isValid() bool { return a.cert.NotAfter.After(time.Now()) }
 
-// unsigned collects the certificates that no host can sign.
+// unsigned collects the certificates that nobody can sign.
 type unsigned struct {
 	withoutCA  []File
 	withoutKey []File
@@ -38,16 +41,18 @@ func (u *unsigned) add(certificate File, fitting []authority) {
 	}
 }
 
-// refuse asks for a CA key only if that would be enough. It returns nil if all certificates can be signed.
-func (u *unsigned) refuse() error {
-	switch {
-	case len(u.withoutCA) > 0:
-		return lab.Failf("no host has a valid CA for %s, so etcdrill can't renew the certificates", describeFiles(u.withoutCA))
-	case len(u.withoutKey) > 0:
-		return lab.Failf("no host has the key of the CA for %s. Copy the CA key to %s, and then run:\n  %s",
-			describeFiles(u.withoutKey), describeFiles(u.keys), lab.Etcdrill("recover"))
+// listLacks is empty if all certificates can be signed.
+func (u *unsigned) listLacks() (lacks survey.Lacks) {
+	if len(u.withoutCA) > 0 {
+		what := fmt.Sprintf("no host has a valid CA for %s, so etcdrill can't renew the certificates", describeFiles(u.withoutCA))
+		lacks = append(lacks, survey.Lack{Kind: survey.LackOfCertificate, What: what, IsCertain: true})
 	}
-	return nil
+	if len(u.withoutKey) > 0 {
+		what := fmt.Sprintf("no host has the key of the CA for %s. Replace these certificates yourself, or copy the CA key to %s",
+			describeFiles(u.withoutKey), describeFiles(u.keys))
+		lacks = append(lacks, survey.Lack{Kind: survey.LackOfCAKey, What: what, IsCertain: true})
+	}
+	return lacks
 }
 
 // describeFiles names each path once, with its nodes.
@@ -65,5 +70,5 @@ func describeFiles(files []File) string {
 	for _, path := range paths {
 		described = append(described, path+" on "+lab.JoinAll(nodes[path]))
 	}
-	return lab.JoinFirst(described, 3)
+	return strings.Join(described, "; ")
 }

@@ -25,14 +25,13 @@ func Precheck(ctx context.Context, e *lab.Env, reader *survey.Reader, member str
 	outline := source.Outline
 
 	silent := *e
-	silent.Journal = nil // Decide makes the remarks
-	e = &silent
+	silent.Journal = nil // Decide makes the other remarks
 
 	r := &Restore{Source: fromSurvivor, From: from.Name}
 	r.Decided.Nodes = nodes
 	r.Decided.Size = outline.Size
-	err := errors.Join(checkTargets(ctx, e, reader.Records, nodes), r.checkContainers(e), checkOwnLogin(e, outline.Users),
-		r.CheckRoom(ctx, e, reader.Records), r.checkLastStarts(ctx, e, reader))
+	err := errors.Join(checkTargets(ctx, e, reader.Records, nodes), r.checkContainers(&silent), checkOwnLogin(e, outline.Users),
+		r.CheckNeeds(ctx, e, reader, outline.Storage, from.Name))
 	if err != nil {
 		return err
 	}

@@ -179,10 +179,8 @@ func (r *Restore) Decide(ctx context.Context, e *lab.Env, reader *survey.Reader)
 	if r.source() == fromSurvivor { // Its data was saved after the survey.
 		prechecked = reader
 		reader = reader.RenewIfOutdated(ctx)
-		reader.Records.Find(r.From).ForgetFreeSpace()
 	}
 	reader.Ask(ctx) // only now, because a large snapshot takes minutes to read
-	look := reader.Look()
 	if err := r.decideNodes(ctx, e, reader, content); err != nil {
 		return err
 	}
@@ -191,10 +189,10 @@ func (r *Restore) Decide(ctx context.Context, e *lab.Env, reader *survey.Reader)
 			return err
 		}
 	}
-	if err := errors.Join(r.checkContainers(e), r.checkLastStarts(ctx, e, reader)); err != nil {
+	if err := errors.Join(r.checkContainers(e), r.CheckNeeds(ctx, e, reader, content.Storage, "")); err != nil {
 		return err
 	}
-	if err := r.checkTools(ctx, e, look, content); err != nil {
+	if err := r.checkTools(ctx, e); err != nil {
 		return err
 	}
 	if err := r.checkLogin(ctx, e, content.Users); err != nil {
@@ -260,9 +258,6 @@ func (r *Restore) decideContinuation(ctx context.Context, e *lab.Env, reader *su
 	d.Bump = RevisionLeap + (lost+salvage.RoundBump-1)/salvage.RoundBump*salvage.RoundBump
 	d.Prepared = true
 	if err := r.checkQuota(e, reader.Records, content.Alarms, func() (int64, error) { return r.measurePrepared(ctx, e) }); err != nil {
-		return err
-	}
-	if err := r.CheckRoom(ctx, e, reader.Records); err != nil {
 		return err
 	}
 	r.remarkContent(e, content)

@@ -15,11 +15,8 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"github.com/etcdrill/etcdrill/lab"
-	"github.com/etcdrill/etcdrill/lab/cluster/inspect/cause"
-	"github.com/etcdrill/etcdrill/lab/cluster/inspect/found"
 	"github.com/etcdrill/etcdrill/lab/cluster/inspect/nextstart"
 	"github.com/etcdrill/etcdrill/lab/cluster/inspect/survey"
-	"github.com/etcdrill/etcdrill/lab/data/backup"
 	"github.com/etcdrill/etcdrill/lab/etcd"
 	"github.com/etcdrill/etcdrill/lab/etcd/datadir"
 	"github.com/etcdrill/etcdrill/lab/etcd/settings"
@@ -54,76 +51,18 @@ func checkTargets(ctx context.Context, e *lab.Env, records survey.Records, nodes
 	})
 }
 
-// checkLastStarts refuses a member that would fail to start as it did the last time. If that can't be told, it only warns, because
-// nothing but a start would show that the cause is gone.
-func (r *Restore) checkLastStarts(ctx context.Context, e *lab.Env, reader *survey.Reader) error {
-	targets := r.targets(e)
-	obstacles := make([]found.Obstacle, len(targets))
-	unread := make([]error, len(targets))
-	_ = lab.Each(targets, func(i int, m *lab.Node) error {
-		obstacles[i], unread[i] = nextstart.FindObstacle(ctx, reader, m)
+// checkTools refuses hosts whose etcdutl doesn't run. A lab that is read-only has no tools there, and only shows the plan.
+func (r *Restore) checkTools(ctx context.Context, e *lab.Env) error {
+	if !e.Spec.Target().CanWrite {
 		return nil
-	})
-	for i, m := range targets {
-		obstacle := obstacles[i]
-		backupMayFixIt := len(r.Files[m.Name]) > 0 && obstacle.Kind != cause.NoBinary
-		switch {
-		case unread[i] != nil:
-			r.remark(e, "how the last start of %s has ended is unknown: %s", m.Name, unread[i])
-		case obstacle.IsCertain && !backupMayFixIt:
-			return lab.Failf("%s can't start, because %s. Fix that first: `%s` says how", m.Name, obstacle.Cause, lab.Etcdrill("doctor"))
-		case obstacle.IsFound():
-			r.remark(e, "%s may not start. Its last start failed, because %s", m.Name, obstacle.Cause)
-		}
 	}
-	return ctx.Err()
-}
-
-// checkTools refuses hosts whose tools can't restore the snapshot. A lab that is read-only has no tools there, and
-// only shows the plan.
-func (r *Restore) checkTools(ctx context.Context, e *lab.Env, look []lab.Status, content *datadir.Database) error {
-	if err := r.checkKnownVersion(ctx, e, look, content.Storage); err != nil || !e.Spec.Target().CanWrite {
-		return err
-	}
-	err := lab.Each(r.targets(e), func(_ int, m *lab.Node) error {
+	return lab.Each(r.targets(e), func(_ int, m *lab.Node) error {
 		if e.Spec.Etcd == "" && e.Spec.EtcdOf[m.Name] == "" {
 			return nil // Its etcdutl is etcdrill itself.
 		}
 		_, err := etcd.Tool(ctx, e, m, "etcdutl", "version")
 		return err
 	})
-	if err != nil {
-		return err
-	}
-	return backup.NotNewer(ctx, e, look, r.targets(e)[0], r.File, content.Storage)
-}
-
-// versionReader is a service that can tell its etcd version without tools on the host.
-type versionReader interface {
-	ReadEtcdVersion(ctx context.Context, h lab.Host) string
-}
-
-// checkKnownVersion refuses a snapshot of a newer etcd before the plan is confirmed. If no version is known yet, the
-// second look checks it before anything is stopped.
-func (r *Restore) checkKnownVersion(ctx context.Context, e *lab.Env, look []lab.Status, storage string) error {
-	first := r.targets(e)[0]
-	hasVersion := func(s lab.Status) bool { return s.Version != "" }
-	if slices.ContainsFunc(look, hasVersion) {
-		return backup.NotNewer(ctx, e, look, first, r.File, storage)
-	}
-	if storage == "" {
-		return nil
-	}
-	var installed []lab.Status
-	for _, m := range r.targets(e) {
-		if service, canTell := m.Etcd.Service.(versionReader); canTell {
-			installed = append(installed, lab.Status{Version: service.ReadEtcdVersion(ctx, m.Host)})
-		}
-	}
-	if !slices.ContainsFunc(installed, hasVersion) {
-		return nil
-	}
-	return backup.NotNewer(ctx, e, installed, first, r.File, storage)
 }
 
 // checkContainers refuses what would need other settings in a container.
@@ -270,26 +209,6 @@ func (r *Restore) withPrepared(ctx context.Context, e *lab.Env, do func(file str
 			err = do(to, size)
 		}
 		return errors.Join(err, os.RemoveAll(to))
-	})
-}
-
-// CheckRoom refuses hosts without space for the uploaded snapshot, the restored database
-// and a WAL.
-// It doesn't ask again about a disk of which the survey knows that it has enough.
-func (r *Restore) CheckRoom(ctx context.Context, e *lab.Env, surveyed survey.Records) error {
-	const wal = 64 << 20
-	return lab.Each(r.targets(e), func(_ int, m *lab.Node) error {
-		known := cmp.Or(surveyed.Find(m.Name), &survey.Record{})
-		check := func(dir string, free, need int64) hostCheck {
-			return func(ctx context.Context, m *lab.Node) error {
-				if free >= need {
-					return nil
-				}
-				return control.CheckFreeSpace(ctx, m, dir, need)
-			}
-		}
-		size := r.Decided.Size
-		return survey.ReadTogether(ctx, m, check(m.Etcd.DataDir, known.Free, 2*size+wal), check(m.Host.Dir(), known.FreeForUploads, size))
 	})
 }
 

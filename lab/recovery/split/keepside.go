@@ -75,6 +75,8 @@ func (k *KeepSide) PlanOn(ctx context.Context, reader *survey.Reader) (offered g
 	if err == nil && k.side.Rebuild {
 		last = "rebuild all members from the newest data of " + strings.Join(k.Keep, ", ")
 		err = restore.Precheck(ctx, e, reader, k.Keep[0], k.side.Nodes) // the members of a side have the same users and keys
+	} else if err == nil {
+		err = k.checkRejoins(ctx, reader)
 	}
 	if err != nil {
 		return offered, err
@@ -125,6 +127,15 @@ func (k *KeepSide) checkLogin(ctx context.Context, e *lab.Env) error {
 		return err
 	}
 	return plan.OtherLoginError{Refusal: lab.Failf("%s refuses the password. Give the one that is valid there with `password-file`", m.Name)}
+}
+
+// checkRejoins refuses what the second part would refuse, when the first one has already stopped members.
+func (k *KeepSide) checkRejoins(ctx context.Context, reader *survey.Reader) error {
+	demands := decide.DemandJoins(reader.Records.Named(k.side.Others...), reader.Records.Named(k.Keep...))
+	for _, r := range reader.Records.Named(k.side.Start...) {
+		demands[r] = survey.Demand{}
+	}
+	return decide.CheckNeeds(ctx, reader, demands)
 }
 
 // checkHolds is for the members that the second part will restart, whose steps are not known yet.

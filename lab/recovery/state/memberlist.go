@@ -4,7 +4,6 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/etcdrill/etcdrill/lab/base/versions"
 	"github.com/etcdrill/etcdrill/lab/cluster/operation"
 	"github.com/etcdrill/etcdrill/lab/etcd"
 )
@@ -29,20 +28,6 @@ func (r MemberList) Find(name string) (Member, bool) {
 		return Member{}, false
 	}
 	return r[i], true
-}
-
-// findOldestMinor returns "", which is older than all, if the release of a member is unknown.
-func (r MemberList) findOldestMinor(except []string) string {
-	var minors []string
-	for _, x := range r {
-		if !slices.Contains(except, x.Name) {
-			minors = append(minors, versions.Minor(x.Version))
-		}
-	}
-	if len(minors) == 0 {
-		return ""
-	}
-	return slices.MinFunc(minors, versions.Compare)
 }
 
 func (r MemberList) Names() []string {

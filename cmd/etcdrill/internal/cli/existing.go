@@ -112,6 +112,9 @@ func (a *App) readSiteAccess() (access lab.Adopt, err error) {
 	if access.User == "" && a.flag("reset-password") == "true" {
 		access.PasswordFile = "" // it has the future password, not a login
 	}
+	if access.CAKeys, err = a.readCAKeys(); err != nil {
+		return access, err
+	}
 	if err := askPassword(&access, "--"); err != nil {
 		return access, err
 	}

@@ -125,7 +125,7 @@ func (a *App) refuseUnusedInventory(c *lab.Cluster) error {
 
 // refuseUnusedAccess keeps a lab from standing in for a cluster whose --endpoints or --inventory was forgotten.
 func (a *App) refuseUnusedAccess(c *lab.Cluster) error {
-	for _, name := range []string{"unit", "cacert", "cert", "key", "user", "password-file", "confirm"} {
+	for _, name := range []string{"unit", "cacert", "cert", "key", "user", "password-file", "confirm", caKeyFlag} {
 		if a.hasTyped(name) && a.isAccessFlag(a.Command, name) && !a.HasTypedInventory() {
 			return exit.Usagef("--%s is for an existing cluster, but this would work on the lab %s", name, c.ID).
 				Advise("for the lab, leave out --%s. Otherwise name the cluster, for example with --inventory", name)

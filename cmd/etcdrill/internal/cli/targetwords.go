@@ -111,6 +111,11 @@ func (a *App) listAccess(advised *cobra.Command, words []string) (flags []string
 		}
 		flags = append(flags, "--"+name, value)
 	}
+	if a.isAccessFlag(advised, caKeyFlag) && !hasAnyFlag(words, caKeyFlag) {
+		for _, file := range a.listCAKeys() {
+			flags = append(flags, "--"+caKeyFlag, file)
+		}
+	}
 	return flags
 }
 

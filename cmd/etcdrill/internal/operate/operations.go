@@ -84,6 +84,9 @@ func (a commands) operate(k operation.Kind) *cobra.Command {
 		cmd.Flags().BoolVar(&force, "force", false, "don't ask on a lab, even if writes are lost; an existing cluster needs the code")
 	}
 	cli.AllowExisting(cmd, true, true)
+	if maySign(op) {
+		cli.AllowCAKey(cmd)
+	}
 	if k.InContainers {
 		cli.AllowContainers(cmd)
 	}
@@ -169,6 +172,9 @@ func (a commands) printPlan(cmd *cobra.Command, name, what string, op operation.
 		return err
 	}
 	plan, err := operation.DryRun(ctx, e, what, op)
+	if err == nil && len(plan.Steps) > 0 {
+		err = a.CheckHosts(ctx)
+	}
 	if err := errors.Join(err, done()); err != nil {
 		return cli.Judged(what, err)
 	}
@@ -192,6 +198,9 @@ func (a commands) endOperation(direction operation.Direction, short string) *cob
 	lose := cmd.Flags().Bool("lose-writes", false, "roll back even if clients lose writes that a restored cluster has accepted")
 	dry := cmd.Flags().Bool("dry-run", false, "print the plan, and change nothing")
 	cli.AllowExisting(cmd, true, true)
+	if direction == operation.Forward {
+		cli.AllowCAKey(cmd)
+	}
 	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
 		c, err := a.History(cmd.Context(), *labName)
 		if err != nil {

@@ -45,6 +45,7 @@ Exit codes: 0 healthy (or, with --dry-run, there is a plan), 1 still broken, 2 n
 	f.StringVar(&r.Restore.Store, "store", "", "`store` in which --snapshot is a name, a label or latest")
 	f.StringVar(&r.Restore.Identity, "identity", "", "`file` with age secret keys, for an encrypted snapshot")
 	cli.AllowExisting(cmd, true, true)
+	cli.AllowCAKey(cmd)
 	cmd.RunE = func(cmd *cobra.Command, hosts []string) (err error) {
 		ctx := cmd.Context()
 		if r.Target, err = a.findTarget(cmd, *name, hosts); err != nil {

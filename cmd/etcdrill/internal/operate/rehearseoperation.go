@@ -34,10 +34,16 @@ func (a commands) rehearseOperation(ctx context.Context, name string, k operatio
 	change := newChange(k, op)
 	change.BreakQuorum = breakQuorum
 	check := func(original *lab.Env) error {
-		if moves { // It is also rehearsed before the hosts move, when the original has nothing to plan.
-			return nil
+		var err error
+		if moves {
+			err = rehearsal.VerifyEquipped(ctx, original, change)
+		} else {
+			err = rehearsal.VerifyRehearsable(ctx, original, k, change)
 		}
-		return cli.Judged(k.Name+" was not rehearsed", rehearsal.VerifyRehearsable(ctx, original, k, change))
+		if err == nil && len(change.Steps()) > 0 {
+			err = a.CheckHosts(ctx)
+		}
+		return cli.Judged(k.Name+" was not rehearsed", err)
 	}
 	c, err := a.CopyLabIf(ctx, name, drv, rehearsal.Options{Down: moves}, check)
 	if err != nil {

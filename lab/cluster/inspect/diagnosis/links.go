@@ -179,7 +179,7 @@ func adviseRelisting(serving server, id, url string) []lab.Advice {
 	return []lab.Advice{lab.Propose("list it at the URL that its settings advertise. On "+serving.host.Name+":", update)}
 }
 
-const byRecover = ". recover can sign it if the CA key is in the same directory as the CA certificate on one host"
+const byRecover = ". recover can sign it if the CA key is beside the CA certificate on one host, or with --ca-key FILE"
 
 func adviseCertificate(r survey.RefusedCertificate) string {
 	switch r.Flaw {

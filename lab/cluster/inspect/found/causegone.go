@@ -11,7 +11,7 @@ import (
 	"github.com/etcdrill/etcdrill/lab"
 	"github.com/etcdrill/etcdrill/lab/base/versions"
 	"github.com/etcdrill/etcdrill/lab/cluster/inspect/cause"
-	"github.com/etcdrill/etcdrill/lab/etcd/settings"
+	"github.com/etcdrill/etcdrill/lab/cluster/inspect/survey"
 )
 
 // retestCause tests the cause of the last failed start again. The log stays the same until the next start, which may be
@@ -93,12 +93,7 @@ func (s *Server) ReadInstalledRelease(ctx context.Context, h lab.Host) string {
 	if !path.IsAbs(s.Binary) || !IsEtcdName(path.Base(s.Binary)) || len(s.Mounts) > 0 {
 		return ""
 	}
-	said := s.run(ctx, h, asItsUser+`head -c 4 -- "$2" | grep -q ELF && run timeout 20 "$2" --version`, s.User, s.Binary)
-	release, err := settings.ReleaseIn([]byte(said))
-	if err != nil {
-		return ""
-	}
-	return versions.Minor(release)
+	return versions.Minor(survey.ReadBinary(ctx, h, s.Binary, s.User).Version)
 }
 
 // hasRoomAgain wants inodes, and room for a second database and two WAL files. It can't see quotas.

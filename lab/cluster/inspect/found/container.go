@@ -21,10 +21,12 @@ func (s *Command) cutRun(args []string) ([]string, error) {
 		case image:
 			return nil, ErrNoEtcd
 		case !strings.HasPrefix(option, "-") && IsEtcdName(path.Base(entrypoint)):
+			inner.Image = args[i]
 			*s = inner
 			return append([]string{entrypoint}, args[i+1:]...), nil
 		case !strings.HasPrefix(option, "-"):
 			image = true
+			inner.Image = args[i]
 		case !whole && i+1 < len(args) && !slices.Contains([]string{"--rm", "-d", "--detach", "-i", "-t", "-it", "--init", "--privileged", "--read-only", "--replace"}, option):
 			i++
 			value = args[i]

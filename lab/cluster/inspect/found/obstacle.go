@@ -6,25 +6,19 @@ import (
 
 	"github.com/etcdrill/etcdrill/lab"
 	"github.com/etcdrill/etcdrill/lab/cluster/inspect/cause"
+	"github.com/etcdrill/etcdrill/lab/cluster/inspect/survey"
 )
 
-// Obstacle is what has made the last start of a server fail, and what no other data would change.
-type Obstacle struct {
-	cause.Cause
-	// IsCertain says that it was seen to be still there. Otherwise somebody may have fixed it.
-	IsCertain bool
-}
-
 // FindObstacle tests the cause that a survey has read from the messages of a stopped server, unless a diagnosis has done that.
-func (s *Server) FindObstacle(ctx context.Context, h lab.Host, said cause.Cause) Obstacle {
+func (s *Server) FindObstacle(ctx context.Context, h lab.Host, said cause.Cause) survey.Obstacle {
 	if !s.isRetested && isObstacle(said) {
 		s.Cause = said
 		s.retestCause(ctx, h)
 	}
 	if s.CauseIsGone || !isObstacle(s.Cause) {
-		return Obstacle{}
+		return survey.Obstacle{}
 	}
-	return Obstacle{Cause: s.Cause, IsCertain: s.Restarting || s.causeRemains}
+	return survey.Obstacle{Cause: s.Cause, IsCertain: s.Restarting || s.causeRemains}
 }
 
 // isObstacle leaves out the limits on memory and time, which a member may keep to with other data.

@@ -66,17 +66,17 @@ func (c *clockReading) read(ctx context.Context) func(lab.Host) error {
 
 // listDataReads lists the reads that find out whether a server has data, and how much room there is for more.
 func (r *Reader) listDataReads(s *Server) []func(lab.Host) error {
-	reads := []func(lab.Host) error{
+	return []func(lab.Host) error{
 		func(h lab.Host) error { return s.findData(r.ctx, h) },
 		func(h lab.Host) (err error) {
 			s.Unmounted, err = findUnmounted(r.ctx, r.withFiles(h), s.DataDir, s.WALDir)
 			return err
 		},
+		func(h lab.Host) error {
+			s.ReadFreeSpace(r.ctx, s.Node(h))
+			return nil
+		},
 	}
-	for _, read := range s.ListDiskReads() {
-		reads = append(reads, func(h lab.Host) error { return read(r.ctx, s.Node(h)) })
-	}
-	return reads
 }
 
 // findBinary sets lacksBinary.

@@ -88,7 +88,7 @@ func (s Command) ExpandAsKubelet(text string) string {
 
 // start is what the kubelet starts a container with.
 func (m Manifest) start(c container) Command {
-	s := Command{Dir: cmp.Or(c.Dir, "/")}
+	s := Command{Dir: cmp.Or(c.Dir, "/"), Image: c.Image}
 	for _, e := range c.Env {
 		value := s.ExpandAsKubelet(e.Value)
 		if e.From != nil {

@@ -19,6 +19,7 @@ type Command struct {
 	Env    []string // later ones count
 	Dir    string
 	Mounts []Mount
+	Image  string // of its container, if it has one
 
 	binary    string   // a program that is known to be etcd, whatever its name
 	arguments []string // of the script that is being read

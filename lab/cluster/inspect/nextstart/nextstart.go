@@ -13,7 +13,6 @@ import (
 	"github.com/etcdrill/etcdrill/lab"
 	"github.com/etcdrill/etcdrill/lab/base/hostfs"
 	"github.com/etcdrill/etcdrill/lab/cluster/inspect/found"
-	"github.com/etcdrill/etcdrill/lab/cluster/inspect/survey"
 	"github.com/etcdrill/etcdrill/lab/cluster/supervisor/supervisors"
 	"github.com/etcdrill/etcdrill/lab/etcd/datadir"
 	"github.com/etcdrill/etcdrill/lab/etcd/settings"
@@ -125,19 +124,6 @@ func CheckMounted(ctx context.Context, e *lab.Env, m *lab.Node) error {
 		return RefuseUnmounted(m.Name, s)
 	}
 	return err
-}
-
-// FindObstacle finds what would keep a member from starting with other data, too. It only finds one in a preview.
-func FindObstacle(ctx context.Context, reader *survey.Reader, m *lab.Node) (found.Obstacle, error) {
-	service, isRead := m.Etcd.Service.(previewed)
-	if !isRead || service.Server().Runs() {
-		return found.Obstacle{}, nil
-	}
-	said, err := reader.ReadSaid(ctx, reader.Records.Find(m.Name))
-	if err != nil {
-		return found.Obstacle{}, err
-	}
-	return service.Server().FindObstacle(ctx, m.Host, said), nil
 }
 
 // RefuseUnmounted is the refusal of CheckMounted.

@@ -78,6 +78,10 @@ const (
 	V2Keys                             // V2Keys
 	Joined                             // Joined
 	Room                               // Space
+	Program                            // Host, Equipment.Binary
+	UploadRoom                         // Equipment.Uploads
+	PeerTrust                          // Equipment.PeerCAs
+	Supplies                           // Host, all of Equipment
 	content                            // Keys, LastKey, Values
 	entries                            // Entries
 	difference                         // Differences
@@ -131,6 +135,9 @@ func (s *Cluster) RequireEntries(r *Record, after uint64) ([]datadir.Entry, erro
 
 // RequireDifference is Require for the comparison of a member with one that serves. It uses their hashes, if they were read before.
 func (s *Cluster) RequireDifference(r *Record, serving string) (Difference, error) {
+	if s.Records.Find(serving) == nil {
+		return Difference{Has: datadir.OnlyCopy{Unknown: "no other member serves"}}, nil
+	}
 	return r.Differences[serving], s.require(need{part: difference, members: r.Name, other: serving})
 }
 

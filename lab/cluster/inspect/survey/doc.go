@@ -4,4 +4,6 @@
 // A [Cluster] is plain data, and begins with the members' answers alone. A function that decides something says with
 // [Cluster.Require] what else it relies on. [Reader.Supply] reads that, and calls the function again. So the function touches no
 // host, nothing is read twice, and no command reads more than it needs.
+//
+// [Record.ListLacks] compares the [Equipment] of a host with the [Demand] of a plan, so that what can't finish doesn't start.
 package survey

@@ -39,7 +39,6 @@ func Continue(e *lab.Env, discovered Records) *Reader {
 		r.read = known.read
 		r.Links = known.Links
 		r.Free = known.Free
-		r.FreeForUploads = known.FreeForUploads
 		if !rd.isAsked {
 			continue
 		}

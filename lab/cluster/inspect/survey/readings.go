@@ -83,24 +83,9 @@ func (r *Record) ReadIdentity(ctx context.Context, m *lab.Node) (err error) {
 	return err
 }
 
-// ListDiskReads returns the reads that set Free, Size and FreeForUploads. None of them fails: what can't be read stays unknown.
-func (r *Record) ListDiskReads() []func(context.Context, *lab.Node) error {
-	return []func(context.Context, *lab.Node) error{
-		func(ctx context.Context, m *lab.Node) error {
-			r.Free, r.Size, _ = etcd.FreeSpace(ctx, m.Host, m.Etcd.DataDir)
-			return nil
-		},
-		func(ctx context.Context, m *lab.Node) error {
-			r.FreeForUploads, _, _ = etcd.FreeSpace(ctx, m.Host, m.Host.Dir())
-			return nil
-		},
-	}
-}
-
-// ForgetFreeSpace is for a host on which files have been written since it was read.
-func (r *Record) ForgetFreeSpace() {
-	r.Free = 0
-	r.FreeForUploads = 0
+// ReadFreeSpace sets Free and Size. It doesn't fail: what can't be read stays unknown.
+func (r *Record) ReadFreeSpace(ctx context.Context, m *lab.Node) {
+	r.Free, r.Size, _ = etcd.FreeSpace(ctx, m.Host, m.Etcd.DataDir)
 }
 
 // ReadStored sets Stored. It reads only a few pages.

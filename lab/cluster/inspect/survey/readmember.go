@@ -39,6 +39,10 @@ func (rd *Reader) readOfMember(ctx context.Context, n need) (err error) {
 		r.Joined, err = datadir.JoinedMembers(ctx, m)
 	case Room:
 		r.Space, err = readSpace(ctx, rd.env.Cluster, m)
+	case Program, PeerTrust, Supplies:
+		err = rd.readEquipment(ctx, r, n.part)
+	case UploadRoom:
+		rd.readUploadRoom(ctx, r)
 	case content:
 		r.readContent(ctx, m)
 	case entries:
@@ -136,9 +140,6 @@ func (rd *Reader) readPlaces(ctx context.Context, r *Record) (lab.ServiceState, 
 		reads := []func(context.Context, *lab.Node) error{r.readConfig, r.readDir, r.ReadIdentity}
 		if !r.Answer.Serves() {
 			reads = append(reads, r.ListFiles)
-		}
-		if !r.Answer.Serves() && !rd.isQuick { // It may get new data.
-			reads = append(reads, r.ListDiskReads()...)
 		}
 		return service, ReadTogether(ctx, m, reads...)
 	})

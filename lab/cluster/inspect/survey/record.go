@@ -52,8 +52,8 @@ type Record struct {
 	Stored datadir.DataFiles // if it doesn't serve
 	Free   int64             // bytes on the disk of its data; 0 if unknown
 	Size   int64             // bytes of that disk; 0 if unknown
-	// FreeForUploads is the same as Free for etcdrill's own directory on its host.
-	FreeForUploads int64 `json:"-"`
+	// Equipment is what its host has for its next start, see ListLacks.
+	Equipment Equipment `json:"-"`
 	// Only is what it has that the serving members never had.
 	Only     KeyNames
 	Volatile Volatile `json:",omitzero"`

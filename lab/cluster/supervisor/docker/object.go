@@ -83,6 +83,7 @@ func (o object) command() found.Command {
 		Env:    append([]string{"HOSTNAME=" + o.Config.Hostname}, o.Config.Env...),
 		Dir:    cmp.Or(o.Config.WorkingDir, "/"),
 		Mounts: o.listMounts(o.placeInTool),
+		Image:  o.Config.Image,
 	}
 }
 

@@ -133,7 +133,7 @@ func list() []*found.Manager {
 		},
 		{
 			Name: "etcdadm", Look: lookAtUnit, Start: startUnit, Save: useEtcdctl, Restore: supervisor.RestoreByHand(),
-			Renew: lab.Comments("issue new certificates with the CA in /etc/etcd/pki"),
+			Renew: renewByHand,
 			Adopt: found.AdoptAll,
 			Is: func(_ *found.Reader, s *found.Server) bool {
 				return strings.HasPrefix(s.Settings.Cert, "/etc/etcd/pki/") && s.Unit != ""

@@ -99,7 +99,7 @@ func (p *pod) readSettled(ctx context.Context) (*core.Pod, error) {
 }
 
 func newCommand(etcd core.Container, env []string) found.Command {
-	command := found.Command{Env: env, Dir: cmp.Or(etcd.WorkingDir, "/")}
+	command := found.Command{Env: env, Dir: cmp.Or(etcd.WorkingDir, "/"), Image: etcd.Image}
 	for _, word := range slices.Concat(etcd.Command, etcd.Args) {
 		command.Argv = append(command.Argv, command.ExpandAsKubelet(word))
 	}
