@@ -68,6 +68,9 @@ const (
 	ObjectUnits        Object = "units"       // which systemd must read again
 	ObjectManifest     Object = "manifest"    // Args: one that the kubelet must no longer read
 	ObjectUnit         Object = "unit"        // Args: one that runs etcd among other things
+	ObjectBoot         Object = "boot"        // Args: a unit that is disabled
+	ObjectBootTarget   Object = "boot target" // Args: a unit that names no target, so that it can't be enabled
+	ObjectDropIn       Object = "drop-in"     // Args: one of an earlier etcdrill, and the file with its settings
 	ObjectProduct      Object = "product"     // that has set up the host
 	ObjectProcess      Object = "process"     // that a signal has stopped
 	ObjectClock        Object = "clock"       // of the host

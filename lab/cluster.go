@@ -207,6 +207,9 @@ type Etcd struct {
 	Started map[string]string
 	// Files are other files on the host from which an adopted member gets settings, such as a script or that of Compose.
 	Files []string
+	// Source is set for an adopted member in a unit, and Manifest for one in a static Pod.
+	Source   SettingsSource
+	Manifest string
 	// Address is that of an adopted member whose host had moved, if PeerURL does not show it. It changes with the member.
 	Address string
 	// InContainer says that an adopted member runs in a container, and keeps its settings. Container is the name of that,

@@ -77,7 +77,7 @@ func TestAdoptChangeElsewhere(t *testing.T) {
 		// The first machine must not undo what the other one has finished.
 		run(false, "no unfinished operation", first.command("rollback", "--lab", "prod"))
 		// Its tokens are good for all members, and theirs for it.
-		if key := s.sh(hosts[3], "stat -c %a /etc/etcd/pki/token-priv-key.pem; cat /etc/etcd/pki/token-priv-key.pem"); key != "600\n"+stockKey {
+		if key := s.sh(hosts[3], "stat -c %a /etc/default/etcd.key; cat /etc/default/etcd.key"); key != "600\n"+stockKey {
 			t.Errorf("the new member has the key %q", key)
 		}
 		run(true, "verified", b.command("snapshot", "save", "--label", "before", "--lab", "prod"))

@@ -38,6 +38,10 @@ type Found struct {
 	Address string `json:"address,omitempty"` // see lab.Etcd
 	Routed  bool   `json:"routed,omitempty"`  // the others reach it through NAT
 
+	// Remark says why a spare host doesn't get the unit and the paths of its peers.
+	Remark string `json:"remark,omitempty"`
+
+	layout  *peerLayout       // of a spare host, while it is adopted
 	server  *found.Server     // while it is adopted
 	install map[string][]byte // see lab.NewHost
 }
@@ -240,6 +244,9 @@ func (n Node) describe() string {
 	unit := supervisors.Of(member).Title(member)
 	if others != "" {
 		others = "; it also runs " + others
+	}
+	if f.Remark != "" {
+		others += "; " + f.Remark
 	}
 	if f.Spare {
 		return fmt.Sprintf("%s has no member. If it gets one, the member stays after etcdrill is done: clients %s, peers %s, data %s, %s%s", n.Name, f.ClientURL, f.PeerURL, f.DataDir, unit, others)

@@ -15,6 +15,7 @@ import (
 	"github.com/etcdrill/etcdrill/lab"
 	"github.com/etcdrill/etcdrill/lab/base/pki"
 	"github.com/etcdrill/etcdrill/lab/cluster/inspect/found"
+	"github.com/etcdrill/etcdrill/lab/cluster/supervisor/supervisors"
 	"github.com/etcdrill/etcdrill/lab/etcd/settings"
 	"github.com/etcdrill/etcdrill/lab/kube"
 	"github.com/etcdrill/etcdrill/lab/kube/provision"
@@ -107,6 +108,12 @@ func assemble(r Record, hosts []lab.Host) (*linuxLab, error) {
 			}
 			if n.Found.Spare {
 				m.Etcd.Config = n.config()
+			}
+			if !r.Spec.IsGameDay() { // Its agents start a unit as it is.
+				m.Etcd.Source = supervisors.NewSource(h, n.program(r.ID, lab.ProgramEtcd, true))
+			}
+			if n.isMovable() && n.Units[lab.ProgramEtcd] == "" && !n.Found.Spare {
+				m.Etcd.Manifest = kube.ManifestPath(lab.ProgramEtcd)
 			}
 		}
 		if r.isChangeable(n) {

@@ -179,7 +179,7 @@ func (n Node) args(program string) string { return path.Join(n.Dir, program+".ar
 // variables, the lab has such a file, and they change when it starts.
 func (n Node) config() string {
 	switch {
-	case n.isInstalled():
+	case n.isInstalled() && !n.Found.EditsFiles:
 		return supervisor.InstalledConfig
 	case n.Found != nil && n.Found.Config != "":
 		return n.Found.Config

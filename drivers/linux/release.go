@@ -43,7 +43,7 @@ func noteHeld(setup *hostfs.Batch, n Node, member supervisor.Program) error {
 func refuseHeld(ctx context.Context, h lab.Host, n Node) error {
 	unit := n.Units[lab.ProgramEtcd]
 	argv := []string{"find", path.Join(supervisor.DropInDir, unit+".d"), path.Dir(h.Dir()), "-maxdepth", "2",
-		"-name", supervisor.DropInName("*"), "-o", "-name", adoptedFile}
+		"-name", "*etcdrill-*.conf", "-o", "-name", adoptedFile}
 	out, err := h.Run(ctx, lab.Cmd{Dir: "/", Argv: argv})
 	if exit := (*lab.ExitError)(nil); err != nil && (!errors.As(err, &exit) || exit.Code != 1) { // no such directory
 		return err

@@ -43,7 +43,7 @@ func (l *linuxLab) relocate(change func(url string) string) error {
 }
 
 // relocateAgent changes the settings with which an agent has found its member. The lab's copy of those of a unit must
-// change with them: if they differ, the agent changes the unit.
+// change with them: if they differ, the agent edits the owner's files.
 func (l *linuxLab) relocateAgent(ctx context.Context, h lab.Host, n Node, change func(string) string) error {
 	if n.Found.Config == "" && (n.Units[lab.ProgramEtcd] != "" || n.Found.Restriction.NoReconfigure) {
 		text, err := lab.ReadFile(ctx, h, n.config())

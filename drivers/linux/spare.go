@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
+	"maps"
 	"net"
 	"os"
 	"path"
@@ -87,12 +88,23 @@ func (r *Record) planSpares(ctx context.Context, hosts []lab.Host) error {
 		if model.Restriction.NoReconfigure {
 			return fmt.Errorf("etcdrill can't add members, so leave out the spare hosts. %s: %s", r.Nodes[0].Name, model.Restriction.Why)
 		}
+		own := settings.Names{Member: f.Name, Host: f.Name}
+		if n.Units[lab.ProgramEtcd] != "" {
+			f.Name = r.nameSpare(own.Host, slices.Collect(maps.Keys(names)))
+			own.Member = f.Name
+		}
 		if other := names[f.Name]; other != "" {
 			return fmt.Errorf("%s would get the member name %q, which the member on %s already has: rename its host", n.Name, f.Name, other)
 		}
 		names[f.Name] = n.Name
 		if n.Units[lab.ProgramEtcd] != "" {
 			if err := n.planSettings(ctx, hosts[i], r.Nodes[0]); err != nil {
+				return err
+			}
+			advertised := address.Host(f.All["initial-advertise-peer-urls"])
+			if err := r.planLayout(ctx, hosts[0], hosts[i], n, own, advertised); errors.Is(err, errOwnLayout) {
+				f.Remark = err.Error()
+			} else if err != nil {
 				return err
 			}
 		}
@@ -178,10 +190,19 @@ func (l *linuxLab) installSpares(ctx context.Context) error {
 	}
 	return lab.Each(spares, func(_, i int) error {
 		h, n := l.raw[i], l.record.Nodes[i]
-		return n.installEtcd(ctx, h, l.record.Arch, func() error {
-			return errors.Join(lab.UploadFile(ctx, h, supervisor.InstalledBinary, 0o755, binary.Name()), l.issuePairs(ctx, h, n),
-				l.copyCommonFiles(ctx, h, n))
-		})
+		putCertificates := func() error { return errors.Join(l.issuePairs(ctx, h, n), l.copyCommonFiles(ctx, h, n)) }
+		var err error
+		if n.Found.layout != nil {
+			err = l.installLikePeer(ctx, h, n, binary.Name(), putCertificates)
+		} else {
+			err = n.installEtcd(ctx, h, l.record.Arch, func() error {
+				return errors.Join(lab.UploadFile(ctx, h, supervisor.InstalledBinary, 0o755, binary.Name()), putCertificates())
+			})
+		}
+		if err != nil {
+			return err
+		}
+		return l.copyTools(ctx, h, n)
 	})
 }
 

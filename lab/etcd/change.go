@@ -106,39 +106,22 @@ type Joiner interface {
 	PrepareJoin(ctx context.Context, cluster, member uint64) error
 }
 
-// WarnOfForced says what new settings do to a member that was found with force-new-cluster. It is empty for any other member.
-func WarnOfForced(m *lab.Node) string {
-	if m.Etcd.Runner != nil || !settings.Found(m).IsOn(settings.ForceNewCluster) {
-		return ""
+// PreviewJoin says which of its owner's files a member's join would edit, or refuses if that can't be done.
+func PreviewJoin(ctx context.Context, m *lab.Node) ([]string, error) {
+	if !m.IsFound() {
+		return nil, nil
 	}
-	return "force-new-cluster is turned off for " + m.Name + ". If it is a flag or a variable of a unit, all settings of that unit move to " +
-		"a file in /etc/etcd, which the drop-in settings.conf names. Later changes to the old flags and variables have no effect. " +
-		"Remove force-new-cluster from them before you delete that drop-in"
-}
-
-// warnOfJoin says what the settings for joining do to a member that was found without a configuration file of its own.
-func warnOfJoin(m *lab.Node) string {
-	if warning := WarnOfForced(m); warning != "" {
-		return warning
-	}
-
-	hasOwnFile := !strings.HasPrefix(m.Etcd.Config, m.Host.Dir()+"/")
-	mayRunInUnit := m.Etcd.Runner == nil && !m.Etcd.InContainer
-	if !m.IsFound() || hasOwnFile || !mayRunInUnit {
-		return ""
-	}
-	return m.Name + " needs other initial-cluster settings to join. If its unit doesn't have them, all its settings move to " +
-		"a file in /etc/etcd, which the drop-in settings.conf names. Edits to the unit's flags and variables then have no effect " +
-		"until you delete that drop-in, which is safe once the member has joined"
+	// The real member list is known only when it joins. This one differs from that of any file.
+	members := map[string]string{m.MemberName(): m.Etcd.PeerURL, "etcdrill-preview": m.Etcd.PeerURL}
+	s := settings.Found(m)
+	s.SetJoin(settings.Join{Cluster: members, State: settings.StateExisting, Token: s.Token()})
+	return settings.Preview(ctx, m, s, true)
 }
 
 func prepareJoin(ctx context.Context, e *lab.Env, m *lab.Node, join settings.Join, cluster, member uint64) error {
 	if !m.HasFixedConfig() {
 		spec := e.Spec
 		spec.Peers = "lab" // the other members must reach it
-		if warning := warnOfJoin(m); warning != "" {
-			e.Note("", "%s", warning)
-		}
 		if err := settings.Write(ctx, m, settings.New(spec, m, join)); err != nil {
 			return err
 		}

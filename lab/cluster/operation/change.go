@@ -49,7 +49,7 @@ func (c *Change) ListSteps() (titles []string) {
 		titles = []string{BackupStep}
 	}
 	for _, s := range c.steps {
-		titles = append(titles, s.Title())
+		titles = append(titles, s.titleWithEdits())
 	}
 	return titles
 }

@@ -73,6 +73,10 @@ type Step struct {
 
 	// Details are further lines for the plan, such as what a restore changes.
 	Details []string
+	// Edits reads which of the owner's files the step would change, and returns that as further Details. It is called once, for
+	// the plan, and its error refuses the operation.
+	Edits func(ctx context.Context, e *lab.Env) ([]string, error)
+	edits []string
 	// Advice has those of the lines that advise a command. Journals store only their text.
 	Advice []lab.Message
 	// Forecast is the predicted state of the cluster after the step. It is nil where
@@ -217,8 +221,9 @@ func DryRun(ctx context.Context, e *lab.Env, name string, op Operation) (gate.Pl
 	if err != nil {
 		return gate.Plan{}, err
 	}
+	err = errors.Join(refusal(op), checkMembers(ctx, e, steps))
 	plan := describeSteps(name, steps)
-	if err := errors.Join(refusal(op), checkMembers(ctx, e, steps)); err != nil {
+	if err != nil {
 		refused := lab.Messagef("It would be refused: %s\n", err)
 		plan.Text += refused.String()
 		plan.Advice = append(plan.Advice, refused)
@@ -234,7 +239,7 @@ func checkMembers(ctx context.Context, e *lab.Env, steps []Step) error {
 	}
 	restarted := listRestarted(steps)
 	others := slices.DeleteFunc(listStopped(steps), func(m *lab.Node) bool { return slices.Contains(restarted, m) })
-	return errors.Join(nextstart.Check(ctx, e, restarted), nextstart.CheckStops(ctx, e, others))
+	return errors.Join(nextstart.Check(ctx, e, restarted), nextstart.CheckStops(ctx, e, others), addEdits(ctx, e, steps))
 }
 
 func listStopped(steps []Step) []*lab.Node {

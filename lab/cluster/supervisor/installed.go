@@ -41,8 +41,8 @@ func LabUnit(id, program string) string { return "etcdrill-" + id + "-" + progra
 // DropInDir is where systemd finds what holds until the next boot.
 const DropInDir = "/run/systemd/system"
 
-// DropInName is the name of the file with which a lab holds a unit.
-func DropInName(id string) string { return "etcdrill-" + id + ".conf" }
+// DropInName is the name of the file with which a lab holds a unit. The tilde sorts it after the owner's drop-ins, so it has the last word.
+func DropInName(id string) string { return "~etcdrill-" + id + ".conf" }
 
 // DropInPath is where a unit has that file.
 func DropInPath(id, unit string) string { return path.Join(DropInDir, unit+".d", DropInName(id)) }

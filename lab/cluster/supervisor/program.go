@@ -50,6 +50,10 @@ type Member struct {
 	// Command is the path by which its unit names Binary, which may be a symbolic link. It is empty if it is unknown.
 	Command string `json:"command,omitempty"`
 
+	// EditsFiles says that new settings go into the owner's files, see lab.SettingsSource. The records of older versions lack it,
+	// and their agents write a drop-in.
+	EditsFiles bool `json:"editsFiles,omitempty"`
+
 	// WALDir is on the host. It is empty if the WAL is in the data directory.
 	WALDir string `json:"walDir,omitempty"`
 	// Contained says that it runs in a container, which its unit makes. Without a unit, Container is its name in Docker.
@@ -81,6 +85,9 @@ type Held struct {
 // StoppedFile, in Program.Dir, exists if the etcd did not run when it was adopted, as long as the lab has not started it.
 // Without the lab it stays stopped then.
 const StoppedFile = "stopped"
+
+// ConfigTemplate, in Program.Dir, is a copy of the owner's configuration file. It takes the place of one that was set aside.
+const ConfigTemplate = "config-template"
 
 // IsMember tells whether an etcd that was found is a member: only then its settings exist.
 func IsMember(config string) (bool, error) {

@@ -64,6 +64,8 @@ func (at Site) wordObject(act lab.Act) []lab.Advice {
 		return at.Host.Product.Start
 	case lab.ObjectAddresses:
 		return at.adviseOldAddresses(act)
+	case lab.ObjectDropIn: // The running etcd may still name the file with the settings.
+		return []lab.Advice{lab.OnHost("rm", act.Args[0]), lab.OnHost("systemctl", "daemon-reload"), lab.OnHost("chmod", "600", act.Args[1])}
 	}
 	return []lab.Advice{at.wordCommand(act)}
 }
@@ -87,6 +89,10 @@ func (at Site) wordCommand(act lab.Act) lab.Advice {
 		return lab.OnHost("mv", "--backup=numbered", args[0], "/root/")
 	case lab.ObjectUnit:
 		return lab.OnHost("systemctl", "restart", args[0])
+	case lab.ObjectBoot:
+		return lab.OnHost("systemctl", "enable", args[0])
+	case lab.ObjectBootTarget:
+		return lab.OnHost("systemctl", "add-wants", "multi-user.target", args[0])
 	case lab.ObjectProcess:
 		return lab.OnHost("kill", "-CONT", fmt.Sprint(at.Server.PID))
 	case lab.ObjectClock:

@@ -331,7 +331,15 @@ func Write(ctx context.Context, m *lab.Node, s Settings) error {
 	if err != nil {
 		return fmt.Errorf("configuration of %s: %w", m.Name, err)
 	}
-	if err := lab.WriteFile(ctx, m.Host, m.Etcd.Config, 0o600, data); err != nil {
+	source, err := FindSource(ctx, m)
+	switch {
+	case err != nil:
+	case source != nil:
+		err = source.Write(ctx, data)
+	default:
+		err = lab.WriteFile(ctx, m.Host, m.Etcd.Config, 0o600, data)
+	}
+	if err != nil {
 		return fmt.Errorf("configuration of %s: %w", m.Name, err)
 	}
 	return nil

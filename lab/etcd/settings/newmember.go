@@ -190,13 +190,19 @@ func ListPairs(model, s Start) []IssuedPair {
 	var out []IssuedPair
 	dir := path.Dir(s.All[clientSection+"cert-file"])
 	if cert := s.All[clientSection+"cert-file"]; cert != "" {
-		out = append(out, IssuedPair{Cert: cert, Key: s.All[clientSection+"key-file"], CA: path.Join(dir, pki.TrustFile), Issuer: model.CA,
+		out = append(out, IssuedPair{Cert: cert, Key: s.All[clientSection+"key-file"], Issuer: model.CA,
+			CA:       cmp.Or(s.All[clientSection+"trusted-ca-file"], path.Join(dir, pki.TrustFile)),
 			Hostname: firstName(model.All[clientSection+"allowed-hostname"])})
 	}
 	if cert := s.All[peerSection+"cert-file"]; cert != "" {
 		ca := cmp.Or(model.All[peerSection+"trusted-ca-file"], model.CA)
-		out = append(out, IssuedPair{Cert: cert, Key: s.All[peerSection+"key-file"], CA: path.Join(path.Dir(cert), pki.PeerTrustFile), Issuer: ca,
+		out = append(out, IssuedPair{Cert: cert, Key: s.All[peerSection+"key-file"], Issuer: ca,
+			CA:         cmp.Or(s.All[peerSection+"trusted-ca-file"], path.Join(path.Dir(cert), pki.PeerTrustFile)),
 			CommonName: firstName(model.All[peerSection+"allowed-cn"]), Hostname: firstName(model.All[peerSection+"allowed-hostname"])})
+	}
+	if len(out) == 2 && out[0].Cert == out[1].Cert && out[0].CA == out[1].CA { // One certificate must meet the demands of both.
+		out[1].Hostname = cmp.Or(out[1].Hostname, out[0].Hostname)
+		return out[1:]
 	}
 	return out
 }

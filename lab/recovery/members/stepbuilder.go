@@ -147,6 +147,7 @@ func (c *StepBuilder) JoinMember(name string) {
 		Name:   "start " + name,
 		Holds:  []*lab.Node{m},
 		Before: func(ctx context.Context, e *lab.Env) error { return c.Was.CheckMembers(ctx, e, learner) },
+		Edits:  func(ctx context.Context, _ *lab.Env) ([]string, error) { return etcd.PreviewJoin(ctx, m) },
 		Do:     func(ctx context.Context, e *lab.Env) error { return etcd.JoinMember(ctx, e, m) },
 		Undo: func(ctx context.Context, e *lab.Env) error {
 			if err := etcd.Stop(ctx, e, m); err != nil {

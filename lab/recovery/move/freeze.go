@@ -162,6 +162,7 @@ func (s *Switch) freezeSteps(e *lab.Env) ([]operation.Step, error) {
 		Restarts: f.sources,
 		Limit:    limit,
 		Before:   func(ctx context.Context, e *lab.Env) error { return r.VerifyStage(ctx, e, restore.Untouched) },
+		Edits:    f.checkFreezable,
 		Do:       f.freezeMembers,
 		Verify: func(ctx context.Context, e *lab.Env) error {
 			c, err := f.waitForStandstill(ctx, e, s.Still)
@@ -236,11 +237,7 @@ func (f *freeze) freezeMembers(ctx context.Context, e *lab.Env) error {
 			return err
 		}
 		e.Note(m.Name, "set listen-client-urls to unix://%s", frozenSocket(m))
-		return settings.Reconfigure(ctx, m, func(s *settings.Settings) {
-			s.Set("listen-client-urls", "unix://"+frozenSocket(m))
-			s.Delete("listen-client-http-urls")
-			s.Delete("client-transport-security") // of no use on a socket
-		})
+		return settings.Reconfigure(ctx, m, func(s *settings.Settings) { closeToClients(m, s) })
 	})
 	if err != nil {
 		return err
@@ -249,6 +246,22 @@ func (f *freeze) freezeMembers(ctx context.Context, e *lab.Env) error {
 		return err
 	}
 	return control.Start(ctx, e, f.sources)
+}
+
+func closeToClients(m *lab.Node, s *settings.Settings) {
+	s.Set("listen-client-urls", "unix://"+frozenSocket(m))
+	s.Delete("listen-client-http-urls")
+	s.Delete("client-transport-security") // of no use on a socket
+}
+
+// checkFreezable refuses members whose owner's files can't be changed. The changes end with the operation, so the plan lists none.
+func (f *freeze) checkFreezable(ctx context.Context, _ *lab.Env) ([]string, error) {
+	return nil, lab.Each(f.sources, func(_ int, m *lab.Node) error {
+		s := settings.Found(m)
+		closeToClients(m, &s)
+		_, err := settings.Preview(ctx, m, s, false)
+		return err
+	})
 }
 
 // unfreezeMembers is the undo of freezeMembers.

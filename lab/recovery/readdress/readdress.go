@@ -96,6 +96,9 @@ func (r *Readdress) Decide(ctx context.Context, e *lab.Env, reader *survey.Reade
 		if h.Files, err = findNamingFiles(ctx, m, d.Changes); err != nil {
 			return err
 		}
+		if err := checkFindable(ctx, m, h.Files, d.Changes); err != nil {
+			return err
+		}
 		found, err := readCertificates(ctx, m)
 		if err != nil {
 			return err

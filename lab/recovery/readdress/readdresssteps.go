@@ -250,6 +250,9 @@ func (r *Readdress) moveStep(m *lab.Node, forecast *operation.Forecast) operatio
 				}
 				return nil
 			})
+			if err == nil && member {
+				err = verifyMoved(ctx, m, r.Decided.Changes)
+			}
 			if err != nil {
 				return err
 			}

@@ -201,7 +201,6 @@ func (r *Restore) Decide(ctx context.Context, e *lab.Env, reader *survey.Reader)
 	if err := r.decideContinuation(ctx, e, reader, content); err != nil {
 		return errors.Join(r.refusal, err)
 	}
-	r.remarkOnForced(e)
 	return r.decideUndo(ctx, reader)
 }
 

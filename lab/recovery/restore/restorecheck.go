@@ -114,9 +114,6 @@ func (r *Restore) remarkContent(e *lab.Env, content *datadir.Database) {
 	for _, newer := range r.newer {
 		r.remark(e, "%s", newer)
 	}
-	if r.Quota > 0 && slices.ContainsFunc(r.targets(e), func(m *lab.Node) bool { return m.IsFound() && m.Etcd.Runner == nil }) {
-		r.remark(e, "members whose unit uses flags or environment variables get a configuration file in /etc/etcd for the new quota. Files such as /etc/default/etcd then have no effect")
-	}
 	if r.Copy && !r.isSalvaged() {
 		r.remark(e, "%s is a copied database without a checksum, so its values can't be verified. Writes that were only in the WAL are lost", r.File)
 	}
@@ -210,13 +207,4 @@ func (r *Restore) withPrepared(ctx context.Context, e *lab.Env, do func(file str
 		}
 		return errors.Join(err, os.RemoveAll(to))
 	})
-}
-
-// remarkOnForced names the members that lose the setting force-new-cluster, because that can move all their settings.
-func (r *Restore) remarkOnForced(e *lab.Env) {
-	for _, m := range r.targets(e) {
-		if warning := etcd.WarnOfForced(m); warning != "" {
-			r.remark(e, "%s", warning)
-		}
-	}
 }

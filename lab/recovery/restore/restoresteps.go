@@ -87,6 +87,7 @@ func (r *Restore) Steps(e *lab.Env) ([]operation.Step, error) {
 		{
 			Name:   r.configureStep(e),
 			Before: operation.Together(stopped, r.verifyAt(swapped)),
+			Edits:  r.previewSettings,
 			Do:     operation.ForEach(all, r.writeConfig),
 			Undo:   operation.ForEach(all, r.restoreConfig),
 		},
@@ -122,8 +123,9 @@ func (r *Restore) Steps(e *lab.Env) ([]operation.Step, error) {
 			Name: "add " + m.Name + " as a learner",
 			Do:   func(ctx context.Context, e *lab.Env) error { return etcd.AddMember(ctx, e, m, m.Etcd.PeerURL, true) },
 		}, operation.Step{
-			Name: "start " + m.Name,
-			Do:   func(ctx context.Context, e *lab.Env) error { return etcd.JoinMember(ctx, e, m) },
+			Name:  "start " + m.Name,
+			Edits: func(ctx context.Context, _ *lab.Env) ([]string, error) { return etcd.PreviewJoin(ctx, m) },
+			Do:    func(ctx context.Context, e *lab.Env) error { return etcd.JoinMember(ctx, e, m) },
 		})
 	}
 	if e.Spec.Kube.ControlPlanes > 0 {

@@ -237,9 +237,6 @@ func TestProcess(t *testing.T) {
 	}
 	// A setting etcd does not start with: what it says must be in the error.
 	err = b.do(t, &action.Reconfigure{Set: map[string]string{"election-timeout": "60"}}, "member=m2")
-	if err == nil {
-		err = b.do(t, &action.Start{}, "member=m2", "ready=true")
-	}
 	if err == nil || !strings.Contains(err.Error(), "election-timeout") {
 		t.Errorf("etcd refuses less than five heartbeats: %v", err)
 	}

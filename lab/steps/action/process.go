@@ -268,7 +268,10 @@ func (a *Reconfigure) Do(ctx context.Context, e *lab.Env) error {
 		return nil
 	}
 	ps = slices.DeleteFunc(ps, func(p *lab.Process) bool { return p.Config == kube.ManifestPath(p.Name) }) // the kubelet does it
-	return restart(ctx, e, ps, a.Rolling, false)
+	if err := restart(ctx, e, ps, a.Rolling, false); err != nil || a.Rolling || a.Process != "" {
+		return err
+	}
+	return lab.Each(ps, func(_ int, p *lab.Process) error { return waitForAnswer(ctx, e, p.Node) })
 }
 
 // verifySettings respells a user's settings. It refuses unknown ones, and warns of those that the members will ignore.

@@ -299,7 +299,9 @@ func TestLater(t *testing.T) {
 func TestSettingsOfTheManifestAlone(t *testing.T) {
 	hs := newHosts()
 	for key, value := range map[string]string{"quota-backend-bytes": "8589934592", "snapshot-count": "10000", "auto-compaction-retention": "8", "max-txn-ops": "256", "initial-cluster-token": "new"} {
-		hs[0].Servers[0].Settings.All[key] = value
+		for _, h := range hs {
+			h.Servers[0].Settings.All[key] = value
+		}
 	}
 	got := explain(hs, []Upgrade{{Host: "m1", Args: map[string]string{"auto-compaction-retention": "8", "ETCD_MAX_TXN_OPS": "256"}},
 		{Host: "m2"}}, today)
@@ -341,6 +343,9 @@ func TestKnownBugs(t *testing.T) {
 		}
 		var got []string
 		for _, f := range explain(hs, nil, today) {
+			if strings.Contains(f.What, "different etcd versions") {
+				continue
+			}
 			_, what, _ := strings.Cut(f.What, ": ")
 			if f.Urgency != Advice || !strings.Contains(f.What, "Upgrade to 3.5.") {
 				t.Errorf("%s: %+v", versions, f)

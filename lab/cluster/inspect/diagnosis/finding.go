@@ -82,7 +82,8 @@ func (s *Survey) Diagnose() Diagnosis {
 		d.Findings = append(d.Findings, explainNoEtcd(s.Hosts)...)
 	}
 	for _, c := range clusters {
-		for _, f := range slices.Concat(c.explain(), c.explainTests(&d.Evidence), c.explainSlowness(), c.explainCopies()) {
+		findings := slices.Concat(c.explain(), c.explainTests(&d.Evidence), c.explainSlowness(), c.explainCopies(), c.explainUpkeep())
+		for _, f := range findings {
 			f.servers = c.servers
 			d.Findings = append(d.Findings, f)
 		}

@@ -83,7 +83,9 @@ func wantOnlyCluster(hosts []found.Host) {
 // data would stay unread.
 func (s *Survey) wantDisabledMembers() {
 	all := s.listServers()
-	needed := slices.DeleteFunc(slices.Clone(all), func(x server) bool { return !isListed(s.Hosts, x.Server) && !x.isMissedBy(all) })
+	needed := slices.DeleteFunc(slices.Clone(all), func(x server) bool {
+		return !isListed(s.Hosts, x.Server) && !x.isMissedBy(all) && !x.isEmptyMemberOf(all)
+	})
 	for _, x := range needed {
 		x.Wanted = true
 	}

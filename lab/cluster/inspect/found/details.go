@@ -54,6 +54,7 @@ func (o *Host) ReadDetails(ctx context.Context, h lab.Host) {
 		reads = append(reads,
 			func(h lab.Host) error { return s.readMessages(ctx, h) },
 			func(h lab.Host) error { return s.findOOMKill(ctx, h) },
+			func(h lab.Host) error { return s.findHidingDropIn(ctx, h) },
 			func(h lab.Host) error {
 				s.testNextStart(ctx, h)
 				return nil

@@ -90,6 +90,9 @@ type Server struct {
 	BuiltIn       bool `json:",omitempty"` // it is a part of a program that etcdrill does not know
 	Enabled       bool `json:",omitempty"` // its unit starts when the host boots
 
+	Boot         Boot          `json:",omitempty"`
+	HidingDropIn *HidingDropIn `json:",omitempty"` // see ReadDetails
+
 	// Began is the command of its container, and Orchestrator what would replace that, if Docker has told them.
 	Began        Command `json:"-"`
 	Orchestrator string  `json:",omitempty"`

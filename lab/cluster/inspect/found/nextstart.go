@@ -93,7 +93,7 @@ changed=$(stat -Lc %Y -- "$2") && [ $(($(date +%s) - changed + 1)) -ge "$ran" ] 
 	}
 
 	changed := slices.DeleteFunc(ListDifferences(s.Settings.All, s.OnDisk.Settings.All), func(key string) bool {
-		return strings.HasPrefix(key, "initial-cluster") || key == settings.ForceNewCluster || slices.Contains(s.OnDisk.Unknown, key)
+		return settings.IsForFirstStart(key) || key == settings.ForceNewCluster || slices.Contains(s.OnDisk.Unknown, key)
 	})
 	if len(changed) > 0 {
 		return lab.JoinFirst(changed, 4) + " changed since it started"

@@ -19,7 +19,7 @@ type SystemdUnit map[string]string
 
 const unitProperties = "Id,Names,LoadState,ActiveState,SubState,UnitFileState,NeedDaemonReload,MemoryMax,MemoryLimit,MainPID,User," +
 	"FragmentPath,ExecStart,Environment,EnvironmentFiles,WorkingDirectory,RootDirectory,BindPaths,BindReadOnlyPaths," +
-	"DropInPaths,LimitNOFILE,LimitFSIZE,TimeoutStartUSec"
+	"DropInPaths,LimitNOFILE,LimitFSIZE,TimeoutStartUSec,WantedBy,RequiredBy,BoundBy,UpheldBy,TriggeredBy"
 
 // Runs tells whether systemd has started the unit, or is about to.
 func (u SystemdUnit) Runs() bool {

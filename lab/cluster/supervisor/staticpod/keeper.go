@@ -1,6 +1,7 @@
 package staticpod
 
 import (
+	"cmp"
 	"context"
 	_ "embed"
 	"path"
@@ -53,6 +54,9 @@ func (Supervisor) Control(p supervisor.Program) supervisor.Process {
 	if p.Member != nil {
 		pod.config = p.Config
 		pod.started = p.Member.All
+		if !p.Member.Spare { // The manifest of a new member must have its member list.
+			pod.walDir = cmp.Or(p.Member.WALDir, path.Join(p.Member.DataDir, "member", "wal"))
+		}
 	}
 	return pod
 }

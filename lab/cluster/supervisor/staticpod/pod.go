@@ -39,6 +39,7 @@ type staticPod struct {
 	// started has those with which it was found.
 	config  string
 	started map[string]string
+	walDir  string // on the host
 	// parks says that the manifest of the stopped etcd is kube.ParkedManifest.
 	parks bool
 
@@ -75,7 +76,7 @@ func (p *staticPod) Start(ctx context.Context) error {
 	if data, err = p.changeManifest(data); err != nil {
 		return fmt.Errorf("%s: %w", from, err)
 	}
-	if err := lab.ReplaceFile(from, 0o600, bytes.NewReader(data), true); err != nil {
+	if err := rewrite(from, data); err != nil {
 		return err
 	}
 	if err := hostfs.Rename(from, to); err != nil || p.name != lab.ProgramEtcd {
@@ -84,6 +85,21 @@ func (p *staticPod) Start(ctx context.Context) error {
 	// Before the kubelet starts the new Pod, it deletes the old one through an API server,
 	// which waits for this etcd. A kubelet that has just started doesn't know the old Pod.
 	return p.restartKubelet(ctx)
+}
+
+// rewrite replaces the text of a manifest, and keeps its mode and owner.
+func rewrite(file string, data []byte) error {
+	info, err := os.Stat(file)
+	if err != nil {
+		return err
+	}
+	if err := lab.ReplaceFile(file, info.Mode().Perm(), bytes.NewReader(data), true); err != nil {
+		return err
+	}
+	if owner, ok := info.Sys().(*syscall.Stat_t); ok {
+		return os.Chown(file, int(owner.Uid), int(owner.Gid))
+	}
+	return nil
 }
 
 // restartKubelet returns when the new kubelet has started the Pod.
@@ -159,21 +175,49 @@ func (p *staticPod) askServer(ctx context.Context) bool {
 }
 
 // changeManifest makes a manifest that starts the program again, with the present settings.
-func (p *staticPod) changeManifest(data []byte) ([]byte, error) {
+func (p *staticPod) changeManifest(owners []byte) ([]byte, error) {
+	data := owners
 	if p.config != "" {
 		text, err := os.ReadFile(p.config)
 		if err != nil {
 			return nil, err
 		}
-		settings, err := settings.Parse(&lab.Node{Name: p.name, Etcd: lab.Etcd{Config: p.config}}, text)
+		wanted, err := settings.Parse(&lab.Node{Name: p.name, Etcd: lab.Etcd{Config: p.config}}, text)
 		if err != nil {
 			return nil, err
 		}
-		if data, err = controlplane.ChangeEtcdManifest(data, settings, p.started); err != nil {
+		if data, err = controlplane.ChangeEtcdManifest(data, p.withoutNeedless(wanted), p.started); err != nil {
 			return nil, err
 		}
 	}
-	return kube.AnnotateManifest(data, "etcdrill/started", time.Now().UTC().Format(time.RFC3339Nano))
+	now := time.Now().UTC().Format(time.RFC3339Nano)
+	data, err := kube.AnnotateManifest(data, startedAnnotation, now)
+	if err != nil {
+		return nil, err
+	}
+	return keepText(owners, data, now), nil
+}
+
+// withoutNeedless keeps the changes out of the manifest that etcd would ignore: with a WAL, all those for a first start, and for a
+// join, the token.
+func (p *staticPod) withoutNeedless(wanted settings.Settings) settings.Settings {
+	if p.walDir == "" {
+		return wanted
+	}
+	wal, _ := filepath.Glob(filepath.Join(p.root, p.walDir, "*.wal")) // Without an answer, the manifest gets all changes.
+	joins := wanted.Get("initial-cluster-state") == settings.StateExisting
+	adopted := settings.Found(&lab.Node{Etcd: lab.Etcd{Started: p.started}})
+	for key := range settings.ListChanges(adopted.Flat(), wanted.Flat()) {
+		isIgnored := len(wal) > 0 && settings.IsForFirstStart(key) || joins && key == "initial-cluster-token"
+		switch value := adopted.Get(key); {
+		case !isIgnored:
+		case value == nil:
+			wanted.Delete(key)
+		default:
+			wanted.Set(key, value)
+		}
+	}
+	return wanted
 }
 
 // gracePeriod is how long a program may take to end after SIGTERM. An API server would

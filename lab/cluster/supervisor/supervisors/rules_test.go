@@ -39,10 +39,10 @@ func TestKeepersReadAndReleaseWhatRunsTheMember(t *testing.T) {
 
 	for _, c := range []struct{ name, unit, runner, want string }{
 		{"static-pod", "", "", "script /config etcdrill-x-"},
-		{"static-pod", "", "service", "script etcd.service etcdrill-x.conf /config enable"},
-		{"static-pod", "", "pod", "script etcd.service etcdrill-x.conf '' enable"},
-		{"systemd", "kv", "", "script kv etcdrill-x.conf /config ''"},
-		{"systemd", "kv", "pod", "script kv etcdrill-x.conf '' ''"},
+		{"static-pod", "", "service", "script etcd.service '~etcdrill-x.conf' /config enable"},
+		{"static-pod", "", "pod", "script etcd.service '~etcdrill-x.conf' '' enable"},
+		{"systemd", "kv", "", "script kv '~etcdrill-x.conf' /config ''"},
+		{"systemd", "kv", "pod", "script kv '~etcdrill-x.conf' '' ''"},
 	} {
 		p := supervisor.Program{Name: "etcd", Lab: "x", Dir: "/lab", Unit: c.unit, Config: "/config", Movable: true}
 		p.Member = &supervisor.Member{Supervisor: c.name}

@@ -113,6 +113,9 @@ func NewService(c *lab.Cluster, h lab.Host, p supervisor.Program, inAgent lab.Se
 	return inAgent
 }
 
+// NewSource returns nil for a member whose supervisor has no lab.SettingsSource.
+func NewSource(h lab.Host, p supervisor.Program) lab.SettingsSource { return systemd.NewSource(h, p) }
+
 // ResetterOf is for a member in the record of a game day, which has only its unit.
 func ResetterOf(unit string) supervisor.Resetter {
 	if unit == "" {

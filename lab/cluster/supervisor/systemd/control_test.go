@@ -81,7 +81,7 @@ func TestAUnitStartsOnlyWhileItIsAMember(t *testing.T) {
 
 	u.Write("sh", "#!/bin/sh\nshift 3; exec systemctl \"$@\"")
 	u.found.User = "etcd"
-	check("its user gets the files first", u.try(u.Start, ""), "ok [etcd /config/data  /config; start")
+	check("its user gets the files first", u.try(u.Start, ""), "ok [etcd /config/data ; start")
 	u.found.Spare, u.found.Config = true, ""
 	check("or it doesn't start", u.try(u.Start, "etcd"), "can't give", "pki", "!start")
 	u.config += "/below"

@@ -27,10 +27,10 @@ func (Supervisor) Name() string { return "systemd" }
 func (Supervisor) Runs(s *found.Server) bool { return s.Unit != "" && !s.InPod }
 
 // Find implements found.Supervisor. It also finds the units that make a container.
-func (Supervisor) Find(_ context.Context, _ lab.Host, r *found.Reader) error {
+func (Supervisor) Find(ctx context.Context, h lab.Host, r *found.Reader) error {
 	for _, u := range r.Units {
 		s := readUnit(r, u)
-		if s == nil || isSpare(r, u, s) {
+		if s == nil || isSpare(ctx, h, r, u, s) {
 			continue
 		}
 		switch running := r.Add(s); {
@@ -92,19 +92,29 @@ func isMeantForEtcd(u found.SystemdUnit) bool {
 }
 
 // isSpare tells whether etcdrill has prepared a unit on a host that has no member.
-func isSpare(r *found.Reader, u found.SystemdUnit, s *found.Server) bool {
-	if s.PID != 0 || s.Problem == "" {
+func isSpare(ctx context.Context, h lab.Host, r *found.Reader, u found.SystemdUnit, s *found.Server) bool {
+	hasSettings := s.Problem == ""
+	isOfLab := strings.HasPrefix(u["Id"], "etcdrill-")
+	if hasSettings && (u.IsWanted() || isOfLab) {
 		return false
 	}
 	text, err := r.ReadFile(u["FragmentPath"])
-	return err == nil && (strings.Contains(string(text), "\n"+settings.InstalledMark) ||
-		strings.HasPrefix(string(text), settings.InstalledMark) || strings.HasPrefix(u["Id"], "etcdrill-"))
+	isInstalled := strings.Contains("\n"+string(text), "\n"+settings.InstalledMark)
+	if err != nil || !isInstalled && !isOfLab {
+		return false
+	}
+	if !hasSettings {
+		return true
+	}
+	printed, err := found.ReadOutput(ctx, h, `exists "$1/member" || echo empty`, s.DataDir)
+	return err == nil && printed != ""
 }
 
 // noteUnit takes what the state of its unit says about a member.
 func noteUnit(s *found.Server, u found.SystemdUnit) {
 	s.User = u["User"]
 	s.Enabled = u["UnitFileState"] == "enabled"
+	s.Boot = u.CheckBoot()
 	isIdle := u["ActiveState"] == "inactive" || u["ActiveState"] == "failed" || u["SubState"] == "auto-restart"
 	s.NextStart.ByHand = isIdle && s.PID != 0 && s.Container == "" && !s.InPod
 	switch {

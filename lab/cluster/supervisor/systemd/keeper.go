@@ -3,6 +3,7 @@ package systemd
 import (
 	"context"
 	_ "embed"
+	"errors"
 	"fmt"
 	"path"
 	"strconv"
@@ -24,6 +25,10 @@ func (Supervisor) Adopt(s *found.Server, m *supervisor.Member) (string, error) {
 	m.Enabled = s.Enabled
 	if s.OnDisk != nil {
 		m.Command = s.OnDisk.Binary
+	}
+	m.EditsFiles = !m.Restriction.NoReconfigure
+	if m.EditsFiles && s.OnDisk != nil && s.OnDisk.Settings.Config == "" { // Its next start won't read the file that the process has read.
+		m.Config = ""
 	}
 	return s.Unit, nil
 }
@@ -60,12 +65,14 @@ func (Supervisor) Log(ctx context.Context, h lab.Host, p supervisor.Program, n i
 	return out.Stdout, err
 }
 
-// Hold puts DropIn in place. It also makes the member's binary that of the lab, because the unit runs it when it joins again.
+// Hold puts DropIn in place. It also makes the member's binary that of the lab, because the unit runs it when it joins again,
+// and keeps the supervisor.ConfigTemplate.
 func (Supervisor) Hold(ctx context.Context, h lab.Host, p supervisor.Program) error {
 	const script = `[ -z "$3" ] || { rm -f -- "$4" && ln -s -- "$3" "$4"; } || exit
+[ ! -e "$5" ] || copy "$5" "$6" || exit
 mkdir -p -- "${1%/*}" && printf %s "$2" >"$1" && systemctl daemon-reload`
 	return supervisor.RunScript(ctx, h, script, supervisor.DropInPath(p.Lab, p.Unit), fmt.Sprintf(DropIn, p.Lab),
-		p.Member.Binary, path.Join(p.Dir, "bin", "etcd"))
+		p.Member.Binary, path.Join(p.Dir, "bin", "etcd"), p.Member.Config, path.Join(p.Dir, supervisor.ConfigTemplate))
 }
 
 // Control implements supervisor.Keeper.
@@ -78,11 +85,12 @@ func (Supervisor) Control(p supervisor.Program) supervisor.Process {
 
 func newFoundEtcd(p supervisor.Program) *foundEtcd {
 	return &foundEtcd{unit: unit{name: p.Unit, dropIn: supervisor.DropInPath(p.Lab, p.Unit)}, config: p.Config, found: p.Member,
-		grace: stopGrace, stopped: path.Join(p.Dir, supervisor.StoppedFile)}
+		source: newSource(ownHost{}, p), grace: stopGrace, stopped: path.Join(p.Dir, supervisor.StoppedFile)}
 }
 
 // Release implements supervisor.Keeper.
 func (Supervisor) Release(ctx context.Context, h lab.Host, held supervisor.Held) error {
+	unsettled := ownerFiles{host: h, dir: h.Dir()}.settle(ctx)
 	boot := ""
 	if held.Enabled {
 		boot = "enable"
@@ -91,8 +99,8 @@ func (Supervisor) Release(ctx context.Context, h lab.Host, held supervisor.Held)
 		"UNIT_DIR":     supervisor.UnitDir,
 		"SPARE_CONFIG": supervisor.InstalledConfig, "KEPT_MANIFEST": supervisor.KeptManifest, "STOPPED_DIR": kube.StoppedDir,
 		"INSTALLED_DATA": settings.InstalledData})
-	return supervisor.RunRelease(ctx, h, held.Unit, script+releaseUnit,
-		held.Unit, supervisor.DropInName(held.Lab), held.Config, boot, path.Join(h.Dir(), supervisor.StoppedFile))
+	return errors.Join(unsettled, supervisor.RunRelease(ctx, h, held.Unit, script+releaseUnit,
+		held.Unit, supervisor.DropInName(held.Lab), held.Config, boot, path.Join(h.Dir(), supervisor.StoppedFile)))
 }
 
 // DropIn, with the ID of a lab, keeps systemd from restarting a member that a fault has ended, and
@@ -115,6 +123,7 @@ func ControlFormerPod(p supervisor.Program) supervisor.Process {
 	member.Binary = supervisor.InstalledBinary
 	member.Enabled = true
 	member.Spare = false
+	member.EditsFiles = false
 	member.Config = ""
 	p.Member = &member
 

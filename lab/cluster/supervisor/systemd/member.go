@@ -2,20 +2,16 @@ package systemd
 
 import (
 	"bytes"
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"io/fs"
-	"maps"
 	"os"
 	"os/exec"
 	"path/filepath"
-	"strings"
 	"syscall"
 	"time"
 
-	"github.com/etcdrill/etcdrill/lab"
 	"github.com/etcdrill/etcdrill/lab/cluster/supervisor"
 	"github.com/etcdrill/etcdrill/lab/etcd/settings"
 )
@@ -27,6 +23,7 @@ type foundEtcd struct {
 	unit
 	config string // see supervisor.Program. It doesn't exist while the etcd is no member.
 	found  *supervisor.Member
+	source source
 	wasPod bool // so the unit has no settings of its own
 	// stopped is the path of supervisor.StoppedFile.
 	stopped string
@@ -42,12 +39,50 @@ func (u *foundEtcd) Start(ctx context.Context) error {
 	if member, err := supervisor.IsMember(u.config); err != nil || !member {
 		return errors.Join(err, fmt.Errorf("%s is not a member: %s does not exist", u.name, u.config))
 	}
-	if err := errors.Join(u.changeSettings(ctx), u.giveFiles(ctx)); err != nil {
+	values, err := u.changeSettings(ctx)
+	if err := errors.Join(err, u.giveFiles(ctx)); err != nil {
 		return err
 	}
-	if err := os.Remove(u.stopped); err != nil && !errors.Is(err, fs.ErrNotExist) {
+	if len(values) == 0 {
+		return errors.Join(u.forgetStop(), u.enableAndStart(ctx))
+	}
+
+	if err := u.enableAndStart(ctx); err != nil {
 		return err
 	}
+	if err := u.confirmStart(ctx, values); err != nil {
+		return err
+	}
+	canRestart, err := u.endFirstStart(ctx, values)
+	if err != nil || !canRestart {
+		return err
+	}
+	return u.forgetStop()
+}
+
+// changeSettings gives the unit the settings of the lab, and returns those that must be read back.
+func (u *foundEtcd) changeSettings(ctx context.Context) (map[string]string, error) {
+	if u.wasPod {
+		return nil, u.writeFormerPod(ctx, "")
+	}
+	if !u.found.EditsFiles {
+		return nil, nil
+	}
+	if state, err := u.State(ctx); err != nil || state.Running { // It won't read them.
+		return nil, err
+	}
+	return u.source.prepareStart(ctx)
+}
+
+// forgetStop lets the end of the lab start the member.
+func (u *foundEtcd) forgetStop() error {
+	if err := os.Remove(u.stopped); !errors.Is(err, fs.ErrNotExist) {
+		return err
+	}
+	return nil
+}
+
+func (u *foundEtcd) enableAndStart(ctx context.Context) error {
 	if u.found.Enabled {
 		if _, err := Systemctl(ctx, "enable", "-q", "--no-reload", u.name); err != nil {
 			return err
@@ -57,6 +92,13 @@ func (u *foundEtcd) Start(ctx context.Context) error {
 }
 
 func (u *foundEtcd) Stop(ctx context.Context) error {
+	if err := u.disableAndStop(ctx); err != nil || !u.found.EditsFiles {
+		return err
+	}
+	return u.source.files.settle(ctx)
+}
+
+func (u *foundEtcd) disableAndStop(ctx context.Context) error {
 	if u.found.Enabled {
 		if _, err := Systemctl(ctx, "disable", "-q", "--no-reload", u.name); err != nil {
 			return err
@@ -84,99 +126,6 @@ func (u *foundEtcd) Revive(ctx context.Context) error {
 	return errors.Join(supervisor.Resume(ctx, u), u.release(ctx), u.Start(ctx))
 }
 
-// changedSettings is the configuration file of an etcd that was started with flags or variables,
-// and then got other settings. A drop-in of its unit names the file, so both stay after the lab.
-const changedSettings = "/etc/etcd/%s.yaml"
-
-// settingsChange says which files make the unit start with the settings of the lab.
-type settingsChange struct {
-	file, dropIn string
-	data, unit   []byte // of the two files; empty: the file must not exist
-}
-
-// planSettings decides what a unit needs that was started with flags or variables. If the member has the
-// settings again with which it was found, it needs nothing of ours. Those for founding and joining a cluster
-// don't count once it has data, because etcd ignores them then. So files such as /etc/default/etcd stay in effect.
-func (u *foundEtcd) planSettings(now []byte) (c settingsChange, err error) {
-	c.file = fmt.Sprintf(changedSettings, strings.TrimSuffix(u.name, ".service"))
-	c.dropIn = filepath.Join(supervisor.UnitDir, u.name+".d", "settings.conf")
-	m := &lab.Node{Name: u.name, Etcd: lab.Etcd{Config: u.config, Started: u.found.All}}
-	s, err := settings.Parse(m, now)
-	if err != nil {
-		return c, err
-	}
-	is, was := s.Flat(), settings.Found(m).Flat()
-	walDir := cmp.Or(u.found.WALDir, filepath.Join(u.found.DataDir, "member", "wal"))
-	if wal, _ := filepath.Glob(filepath.Join(walDir, "*.wal")); len(wal) > 0 {
-		for _, key := range []string{"initial-cluster", "initial-cluster-state", "initial-cluster-token"} {
-			delete(is, key)
-			delete(was, key)
-		}
-	}
-	if !u.wasPod && maps.Equal(is, was) {
-		return c, nil
-	}
-	file, flags := settings.FileSettings(s)
-	if c.data, err = file.Text(); err != nil {
-		return c, err
-	}
-	if !u.wasPod || len(flags) > 0 { // the unit of one that was a Pod names the file
-		command := cmp.Or(u.found.Command, u.found.Binary) // An upgrade may point that link at another release.
-		c.unit = fmt.Appendf(nil, "# etcdrill has changed the settings of this member. etcd now ignores its flags and variables.\n"+
-			"[Service]\nExecStart=\nExecStart=%s\n", strings.Join(append([]string{command, "--config-file", c.file}, flags...), " "))
-	}
-	return c, nil
-}
-
-// changeSettings makes the unit start with the settings of the lab, if they are not those with which
-// it was found.
-func (u *foundEtcd) changeSettings(ctx context.Context) error {
-	if u.found.Config != "" || u.found.Spare {
-		return nil // it reads them itself
-	}
-	data, err := os.ReadFile(u.config)
-	if err != nil {
-		return err
-	}
-	c, err := u.planSettings(data)
-	if err != nil {
-		return err
-	}
-	changed, err := c.write()
-	if changed && err == nil {
-		_, err = Systemctl(ctx, "daemon-reload")
-	}
-	return err
-}
-
-// write writes or removes the files, and tells whether that has changed any.
-func (c settingsChange) write() (changed bool, err error) {
-	for _, f := range []struct {
-		path string
-		data []byte
-	}{{c.file, c.data}, {c.dropIn, c.unit}} {
-		old, err := os.ReadFile(f.path)
-		switch there := err == nil; {
-		case !there && !errors.Is(err, fs.ErrNotExist):
-			return changed, err
-		case there == (len(f.data) > 0) && bytes.Equal(old, f.data):
-			continue
-		case len(f.data) == 0:
-			err = os.Remove(f.path)
-			_ = os.Remove(filepath.Dir(f.path)) // unless others have something there
-		default:
-			if err = os.MkdirAll(filepath.Dir(f.path), 0o755); err == nil {
-				err = lab.ReplaceFile(f.path, 0o644, bytes.NewReader(f.data), true)
-			}
-		}
-		if err != nil {
-			return changed, err
-		}
-		changed = true
-	}
-	return changed, nil
-}
-
 // giveScript gives files to a user, and adds the user if a new host lacks it.
 //
 //	$1 user  $2 data directory  $3 WAL directory, if it is separate  $4… other files, which need not exist
@@ -189,11 +138,14 @@ mkdir -p -m 700 -- "$1"
 for f; do [ ! -e "$f" ] || chown -RH -- "$(id -u -- "$user"):$(id -g -- "$user")" "$f"; done
 for f; do case $f in /etc/etcd/*) [ ! -e "$f" ] || chmod a+x /etc/etcd ;; esac; done`
 
-// giveFiles gives data and settings to the user that the etcd runs as. Operations write them as root.
+// giveFiles gives the data to the user that the etcd runs as, and the files of a new member too. Operations write them as root.
 func (u *foundEtcd) giveFiles(ctx context.Context) error {
 	if user := u.found.User; user != "" {
-		argv := []string{"-ec", giveScript, "sh", user, u.found.DataDir, u.found.WALDir, u.found.Config}
-		if u.found.Spare {
+		argv := []string{"-ec", giveScript, "sh", user, u.found.DataDir, u.found.WALDir}
+		switch {
+		case u.found.Spare && u.found.EditsFiles: // Its other files have the owners of its peer's.
+			argv = append(argv, settings.ListSecretFiles(u.found.Start)...)
+		case u.found.Spare:
 			argv = append(argv, settings.InstalledPKI, u.config)
 		}
 		if out, err := exec.CommandContext(ctx, "sh", argv...).CombinedOutput(); err != nil {
@@ -213,14 +165,10 @@ func (u *foundEtcd) giveFiles(ctx context.Context) error {
 		return nil
 	}
 	give := func(file string) error { return os.Lchown(file, int(owner.Uid), int(owner.Gid)) }
-	err = filepath.WalkDir(u.found.DataDir, func(file string, _ fs.DirEntry, err error) error {
+	return filepath.WalkDir(u.found.DataDir, func(file string, _ fs.DirEntry, err error) error {
 		if err != nil {
 			return err
 		}
 		return give(file)
 	})
-	if u.found.Config == "" {
-		return err
-	}
-	return errors.Join(err, give(u.found.Config))
 }

@@ -216,7 +216,9 @@ func KeepConfig(ctx context.Context, e *lab.Env, m *lab.Node, kept string) error
 // MoveIfThere is the command that puts a kept file back, unless that was done before. It copies, because the
 // file may be on another filesystem.
 func MoveIfThere(from, to string) lab.Cmd {
-	return hostfs.Script(`rm -f -- "$1.part" "${1%/*}/.${1##*/}.part"; if [ -e "$1" ]; then copy "$1" "$2" && rm -f -- "$1"; fi`, from, to)
+	const script = `rm -f -- "$1.part" "${1%/*}/.${1##*/}.part"; [ -e "$1" ] || exit 0
+if [ -L "$2" ] && [ -e "$2" ]; then rewrite "$1" "$2"; else copy "$1" "$2"; fi && rm -f -- "$1"`
+	return hostfs.Script(script, from, to)
 }
 
 // RunAll runs commands with one call, until one fails.
