@@ -60,8 +60,15 @@ func (c *Cluster) HashTimeout(base time.Duration) time.Duration {
 // WithTimeout is context.WithTimeout for Timeout(base). Work often learns the size of the data
 // only after it has begun, so the deadline moves whenever ExpectData learns of more.
 func (c *Cluster) WithTimeout(parent context.Context, base time.Duration) (context.Context, context.CancelFunc) {
+	return c.WithAllowance(parent, base, func() time.Duration { return 0 })
+}
+
+// WithAllowance is WithTimeout for work that may be interrupted by other work. allowance says how much time that has added so far.
+func (c *Cluster) WithAllowance(parent context.Context, base time.Duration, allowance func() time.Duration,
+) (context.Context, context.CancelFunc) {
 	start := time.Now()
-	g := &growingContext{Context: parent, done: make(chan struct{}), end: func() time.Time { return start.Add(c.Timeout(base)) }}
+	end := func() time.Time { return start.Add(c.Timeout(base) + allowance()) }
+	g := &growingContext{Context: parent, done: make(chan struct{}), end: end}
 	go g.watch()
 	return g, func() { g.finish(context.Canceled) }
 }

@@ -167,6 +167,9 @@ type Env struct {
 	OnResponse func(member, request, response string)
 	// StopGuard may refuse the stop of a member. It is nil where the stops were checked beforehand, or are meant to do harm.
 	StopGuard func(context.Context, *Node) error
+	// AroundStop is called in place of the stop of a member, and calls it. It puts back the files that the stop deletes. It is nil
+	// outside of operations on existing clusters.
+	AroundStop func(ctx context.Context, m *Node, stop func() error) error
 }
 
 // CheckStops asks StopGuard about members that are about to be stopped.

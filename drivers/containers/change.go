@@ -195,8 +195,8 @@ func (s *Site) reportUnreadHolds(ctx context.Context) (mayBeHeld bool) {
 	return mayBeHeld
 }
 
-// hasFinishedAPart tells that an operation of this change has run to its end. What that has stopped, such as the sides of a split
-// brain, only starts again with a new plan.
+// hasFinishedAPart tells that an operation of this change has run to its end or was abandoned. What that has stopped, such as the
+// sides of a split brain, only starts again with a new plan.
 func (s *Site) hasFinishedAPart() (bool, error) {
 	record, err := lifecycle.ReadRecord(s.changeDir())
 	if errors.Is(err, fs.ErrNotExist) {
@@ -206,7 +206,8 @@ func (s *Site) hasFinishedAPart() (bool, error) {
 		return false, err
 	}
 	all, err := operation.List(s.Bare())
-	return slices.ContainsFunc(all, func(op operation.State) bool { return !op.Back && op.Began.After(record.Created) }), err
+	isNotUndone := func(op operation.State) bool { return (!op.Back || op.Abandoned) && op.Began.After(record.Created) }
+	return slices.ContainsFunc(all, isNotUndone), err
 }
 
 // giveBack releases a member that we still hold, as after a rollback.

@@ -18,8 +18,8 @@ import (
 	"github.com/etcdrill/etcdrill/lab/etcd/settings"
 )
 
-// A cluster stays open after its command has ended if an operation is unfinished, or members are suspended. Its hosts
-// then have its record and its journals, so that any machine can go on.
+// A cluster stays open after its command has ended if an operation is unfinished, or if members are stopped that were
+// suspended or left by an abandoned operation. Its hosts then have its record and its journals, so that any machine can go on.
 
 // refreshOpen finds out under which ID the cluster is open, if it is, and brings this machine's copy up to date. onHosts are
 // the records that the hosts have now.
@@ -108,7 +108,11 @@ func (s *Site) findHeld(ctx context.Context) (*lab.Cluster, error) {
 	if err != nil {
 		return nil, err
 	}
-	for _, name := range listSuspended(all, record.Created) {
+	kept := listSuspended(all, record.Created)
+	if operation.IsLeftAbandoned(all, record.Created) {
+		kept = c.Names()
+	}
+	for _, name := range kept {
 		if m, err := c.Node(name); err == nil && isStoppedMember(ctx, m) {
 			return c, nil
 		}

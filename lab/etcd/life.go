@@ -55,11 +55,19 @@ var watchLimits = map[string]time.Duration{lab.ProgramEtcd: 2 * time.Second, lab
 
 // StopProcess is Stop for any process of a node.
 func StopProcess(ctx context.Context, e *lab.Env, p *lab.Process) error {
-	if p.Name == lab.ProgramEtcd {
-		if err := e.CheckStops(ctx, p.Node); err != nil {
-			return err
-		}
+	if p.Name != lab.ProgramEtcd {
+		return stopProcess(ctx, e, p)
 	}
+	if err := e.CheckStops(ctx, p.Node); err != nil {
+		return err
+	}
+	if e.AroundStop == nil {
+		return stopProcess(ctx, e, p)
+	}
+	return e.AroundStop(ctx, p.Node, func() error { return stopProcess(ctx, e, p) })
+}
+
+func stopProcess(ctx context.Context, e *lab.Env, p *lab.Process) error {
 	e.NoteRoutine(p.Node.Name, "stop %s", p.Name)
 	stop := p.Stop
 	if limit := watchLimits[p.Name]; limit > 0 && e.Spec.Kube.ControlPlanes > 0 {

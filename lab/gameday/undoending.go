@@ -111,7 +111,7 @@ func (n *UndoEnding) Plan(ctx context.Context, e *lab.Env) (gate.Plan, error) {
 
 func (n *UndoEnding) newEnding() *operation.Ending {
 	table := operation.Table{{Name: undoName, New: func() operation.Operation { return &n.undo }}}
-	return &operation.Ending{Direction: n.Direction, Table: table, Access: gate.Files}
+	return &operation.Ending{Direction: n.Direction, Table: table, Access: gate.Files, HasOwnWayOut: true}
 }
 
 // Apply ends the restore first.

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"os"
 	"slices"
 	"time"
 
@@ -23,6 +24,7 @@ type Discard struct {
 	FindMore func(context.Context, *lab.Env) []Kept
 
 	kept      []Kept
+	local     []string // directories of this machine, see operation.CopiesDir
 	unreached error
 }
 
@@ -49,7 +51,10 @@ func (d *Discard) Plan(ctx context.Context, e *lab.Env) (gate.Plan, error) {
 	for _, name := range listWithoutHost(ctx, e) {
 		e.Note("", "%s is out of reach, so any old data stays there until a later discard", name)
 	}
-	if len(d.kept) == 0 {
+	if err := d.findLocal(e); err != nil {
+		return gate.Plan{}, err
+	}
+	if len(d.kept)+len(d.local) == 0 {
 		e.Note("", "found no old data to delete")
 		return gate.Plan{Name: "discard"}, nil
 	}
@@ -65,8 +70,26 @@ func (d *Discard) Plan(ctx context.Context, e *lab.Env) (gate.Plan, error) {
 		}
 		plan.Text += "\n"
 	}
+	for _, dir := range d.local {
+		place := dir + " on this machine"
+		plan.Items = append(plan.Items, place)
+		plan.Loss.Writes = append(plan.Loss.Writes, "any writes that are only in "+place)
+		plan.Text += "delete " + place + ": it may have writes that the cluster lacks\n"
+	}
 	slices.Sort(plan.Items)
 	return plan, nil
+}
+
+// findLocal finds the copies on this machine. Operations keep those only if the originals may be gone.
+func (d *Discard) findLocal(e *lab.Env) error {
+	past, err := operation.List(e.Cluster)
+	d.local = nil
+	for _, s := range past {
+		if len(operation.ListLocalCopies(e.Cluster, s)) > 0 {
+			d.local = append(d.local, operation.CopiesDir(e.Cluster, s.ID))
+		}
+	}
+	return err
 }
 
 // listWithoutHost names the members that FindKept passes over, such as one whose Pod is pending.
@@ -96,6 +119,11 @@ func (d *Discard) addLostCluster(ctx context.Context, e *lab.Env) error {
 // Apply deletes what Plan has listed. If a host could not be reached, that is an error after the others are done.
 func (d *Discard) Apply(ctx context.Context, permit gate.Permit) error {
 	e := permit.Env()
+	for _, dir := range d.local {
+		if err := os.RemoveAll(dir); err != nil {
+			return err
+		}
+	}
 	return errors.Join(d.unreached, lab.Each(e.Nodes, func(_ int, m *lab.Node) error {
 		var paths []string
 		for _, k := range d.kept {

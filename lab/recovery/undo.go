@@ -70,7 +70,7 @@ func noteUndoOf(ctx context.Context, e *lab.Env, name string, kept []Kept) error
 		if by != nil {
 			hosts = by.ListOldMembers(old)
 		}
-		undo := restore.AdviseDataDir(e.Cluster, old.Name, dirs[at], hosts)
+		undo := operation.AdviseDataDir(e.Cluster, old.Name, dirs[at], hosts)
 		if kept[0].by.Name == "backup-restore" {
 			if undo, err = preferBackup(ctx, e, *kept[0].by, copies[at], old, undo); err != nil {
 				return err

@@ -72,7 +72,7 @@ func listActBugs() map[string]bug {
 			{"recovery/plan/byhand.go", "for _, h := range b.findHarms(b.Cluster, lab.NewAct(lab.VerbUnblock)) {", "return nil"}}},
 		actUndo: {"undo-restores-kept-side", forcedApart, typesRecover, []edit{
 			{"recovery/undo.go", `e.Note("", "to undo %s later: %s", name, undo)`,
-				"for _, k := range kept { if k.Data && k.Node != old.Name { undo = restore.AdviseDataDir(e.Cluster, k.Node, k.Path, hosts) } }"}}},
+				"for _, k := range kept { if k.Data && k.Node != old.Name { undo = operation.AdviseDataDir(e.Cluster, k.Node, k.Path, hosts) } }"}}},
 		actSideGrows: {"old-choice-stays-valid", forcedApart, typesRecover, []edit{
 			{"cluster/gate/plan.go", "if p.describeWork() != other.describeWork()", "p.Loss.Count = nil"},
 			{"cluster/gate/plan.go", "if p.Loss.Count != nil {", "p.Loss.Count = nil"}}},

@@ -6,6 +6,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
 
 	"github.com/etcdrill/etcdrill/lab"
@@ -24,6 +25,7 @@ type Change struct {
 	decided       Operation
 	reader        *survey.Reader // on which it has decided
 	steps         []Step
+	uncopied      Uncopied
 	backsUpItself bool
 }
 
@@ -104,6 +106,8 @@ func (c *Change) PlanOn(ctx context.Context, reader *survey.Reader) (gate.Plan, 
 	plan := describeSteps(c.Name, c.steps)
 	plan.Source = []string{string(arguments)}
 	plan.Access = c.Access
+	c.uncopied = findUncopied(ctx, e, c.decided, c.steps)
+	c.uncopied.AddTo(&plan)
 	return plan, nil
 }
 
@@ -127,7 +131,12 @@ func describeSteps(name string, steps []Step) gate.Plan {
 // Apply does the steps. If one fails, Apply undoes it and all steps before it, and the error says whether that worked.
 // If ctx ends, an undo fails or clients would lose writes by it, the operation stays unfinished, for an [Ending].
 func (c *Change) Apply(ctx context.Context, permit gate.Permit) error {
-	r := &runner{e: permit.Env(), Options: c.Options}
+	r := &runner{e: permit.Env(), Options: c.Options, uncopied: c.uncopied.listConfirmed(permit)}
+	for name, loss := range c.uncopied {
+		if !slices.Contains(r.uncopied, name) {
+			return &RefusedError{Cause: lab.Failf("%s would give up %s, which was not confirmed", c.Name, loss)}
+		}
+	}
 	if c.Planned != nil {
 		if err := c.Planned(c.Name, c.steps); err != nil {
 			return err
@@ -161,7 +170,8 @@ func RunPart(ctx context.Context, permit gate.Permit, name string, op Operation,
 	if err != nil {
 		return err
 	}
-	if len(plan.Loss.Writes) > 0 && o.Planned == nil {
+	givesUpMore := len(plan.Loss.Writes) > len(part.uncopied) // Apply compares those with the confirmed plan.
+	if givesUpMore && o.Planned == nil {
 		return &RefusedError{Cause: lab.Failf("%s would give up %s, which was not confirmed", name, plan.Loss)}
 	}
 	return part.Apply(ctx, permit)

@@ -30,6 +30,7 @@ type Ending struct {
 	Access gate.Access
 
 	state State
+	op    Operation
 	steps []Step
 }
 
@@ -49,7 +50,7 @@ func (n *Ending) State() State { return n.state }
 // Plan reads the journal.
 func (n *Ending) Plan(ctx context.Context, e *lab.Env) (gate.Plan, error) {
 	if err := n.readUnfinished(e); err != nil {
-		return gate.Plan{}, err
+		return gate.Plan{}, n.adviseAbandon(e, err)
 	}
 	plan := gate.Plan{
 		Name:   string(n.Direction),
@@ -62,7 +63,7 @@ func (n *Ending) Plan(ctx context.Context, e *lab.Env) (gate.Plan, error) {
 	}
 
 	if refusal := refuseReturn(n.state, n.steps, n.number()); refusal != nil {
-		return gate.Plan{}, refusal
+		return gate.Plan{}, n.adviseAbandon(e, refusal)
 	}
 	plan.Steps = append(plan.Steps, "undo")
 	r := &runner{e: e, Options: n.Options}
@@ -80,6 +81,14 @@ func (n *Ending) Plan(ctx context.Context, e *lab.Env) (gate.Plan, error) {
 		}
 	}
 	return plan, nil
+}
+
+// adviseAbandon adds the last way out to the refusal to end an operation.
+func (n *Ending) adviseAbandon(e *lab.Env, refusal error) error {
+	if n.state.ID == "" || n.HasOwnWayOut {
+		return refusal
+	}
+	return lab.Errorf("%w\nIf it can't be ended, `%s` gives up on it, and says where the data is", refusal, AdviseAbandon(e.Cluster))
 }
 
 func (n *Ending) number() Numbering { return n.state.numbering.complete(n.state.Name, len(n.steps)) }
@@ -103,6 +112,7 @@ func (n *Ending) readUnfinished(e *lab.Env) error {
 	if err := json.Unmarshal(s.Plan, op); err != nil {
 		return fmt.Errorf("operation %s: its plan: %w", s.ID, err)
 	}
+	n.op = op
 	if n.steps, err = stepsOf(op, e); err != nil {
 		return err
 	}
@@ -124,19 +134,38 @@ func (n *Ending) Apply(ctx context.Context, permit gate.Permit) error {
 		return err
 	}
 	defer j.close()
-	j.written = n.Written
 
-	r := &runner{Options: n.Options, e: e, j: j, steps: n.steps}
+	r := &runner{Options: n.Options, e: e, uncopied: n.state.uncopied}
+	r.open(j, n.op, n.steps)
 	r.Numbering = n.number()
 	if permit.IsConfirmed() && len(permit.Plan().Loss.Writes) > 0 {
 		r.ConfirmLoss = func(string) error { return nil }
 	}
-	err = r.wrap(ctx, "check the next starts", func(ctx context.Context) error {
+	isDeclined := false
+	if confirm := r.ConfirmLoss; confirm != nil {
+		r.ConfirmLoss = func(writes string) error {
+			err := confirm(writes)
+			isDeclined = err != nil
+			return err
+		}
+	}
+	if err = n.end(ctx, r); isDeclined {
+		return err
+	}
+	return r.explainUnfinished(ctx, err)
+}
+
+func (n *Ending) end(ctx context.Context, r *runner) error {
+	e := r.e
+	if err := r.guard.dropOutdated(n.state); err != nil {
+		return err
+	}
+	err := r.wrap(ctx, "check the next starts", func(ctx context.Context) error {
 		var stopped []*lab.Node
 		if !n.goesBack() {
 			stopped = listStopped(n.steps[len(n.state.Done):])
 		}
-		return nextstart.CheckRest(ctx, e, stopped, listRestarted(n.steps))
+		return nextstart.CheckRest(ctx, asGuarded(e), stopped, listRestarted(n.steps))
 	})
 	if err != nil {
 		return err

@@ -49,6 +49,10 @@ type Record struct {
 	Elsewhere bool `json:"elsewhere,omitempty"`
 	// SupersededBy is the operation that has taken the place of this unfinished one.
 	SupersededBy string `json:"supersededBy,omitempty"`
+	// Uncopied comes with the plan. It names the members that may be stopped without a copy of their data, see dataGuard.
+	Uncopied []string `json:"uncopied,omitempty"`
+	// Abandoned says that the operation was ended as it was, see GiveUp.
+	Abandoned bool `json:"abandoned,omitempty"`
 
 	isScratch bool // see Step
 }
@@ -70,9 +74,11 @@ type State struct {
 	Elsewhere    bool     `json:",omitempty"`
 	SupersededBy string   `json:",omitempty"`
 	NoReturn     string   `json:",omitempty"` // why it can no longer be rolled back
+	Abandoned    bool     `json:",omitempty"`
 
 	before    []MemberState
 	numbering Numbering
+	uncopied  []string
 	undone    []string // steps
 	file      string
 	records   int
@@ -124,6 +130,8 @@ func (s State) Where() string {
 	switch {
 	case s.SupersededBy != "":
 		where += ", then superseded by " + s.SupersededBy
+	case s.Abandoned:
+		where += ", then abandoned"
 	case s.Elsewhere:
 		where = "ended on another machine"
 	case len(s.Remains) > 0:
@@ -240,6 +248,7 @@ func (s *State) apply(r Record) {
 		s.Name, s.Plan, s.Began = r.Name, r.Plan, r.At
 		s.before = r.Before
 		s.numbering = r.Numbering
+		s.uncopied = r.Uncopied
 	case markBegin:
 		s.Begun = r.Step
 	case markDone:
@@ -265,6 +274,7 @@ func (s *State) apply(r Record) {
 	case markBack:
 		s.Over, s.Back = true, true
 		s.Remains = r.Remains
+		s.Abandoned = r.Abandoned
 	}
 }
 

@@ -221,8 +221,9 @@ func DryRun(ctx context.Context, e *lab.Env, name string, op Operation) (gate.Pl
 	if err != nil {
 		return gate.Plan{}, err
 	}
-	err = errors.Join(refusal(op), checkMembers(ctx, e, steps))
+	err = errors.Join(refusal(op), checkMembers(ctx, asGuarded(e), steps))
 	plan := describeSteps(name, steps)
+	findUncopied(ctx, e, op, steps).AddTo(&plan)
 	if err != nil {
 		refused := lab.Messagef("It would be refused: %s\n", err)
 		plan.Text += refused.String()

@@ -30,17 +30,24 @@ const (
 
 // observe returns nothing for hosts that were opened without their members.
 func (r *runner) observe(ctx context.Context) []MemberState {
-	e := r.e
-	if len(e.Nodes) == 0 || e.Nodes[0].Etcd.Service == nil {
+	if !hasMembers(r.e) {
 		return nil
 	}
-
-	members := make([]MemberState, len(e.Nodes))
+	members := make([]MemberState, len(r.e.Nodes))
 	_ = r.wrap(ctx, "look at the members", func(ctx context.Context) error {
-		return lab.Each(e.Look(ctx), func(i int, s lab.Status) error {
-			members[i] = observeMember(ctx, e, e.Nodes[i], s)
-			return nil
-		})
+		members = observe(ctx, r.e)
+		return nil
+	})
+	return members
+}
+
+func hasMembers(e *lab.Env) bool { return len(e.Nodes) > 0 && e.Nodes[0].Etcd.Service != nil }
+
+func observe(ctx context.Context, e *lab.Env) []MemberState {
+	members := make([]MemberState, len(e.Nodes))
+	_ = lab.Each(e.Look(ctx), func(i int, s lab.Status) error {
+		members[i] = observeMember(ctx, e, e.Nodes[i], s)
+		return nil
 	})
 	return members
 }

@@ -33,6 +33,8 @@ type Options struct {
 	// that names them. If it fails or is nil, nothing is undone. A rollback that follows
 	// an error never calls it, and leaves the operation unfinished instead.
 	ConfirmLoss func(writes string) error
+	// HasOwnWayOut says that the journal is not the one that `rollback --abandon` ends.
+	HasOwnWayOut bool
 	// Wrap is called instead of Decide and of each function of a step, and calls it. Tests
 	// use it to end timeouts early. what is "decide", or such as "verify: start m1". It may be nil.
 	Wrap func(ctx context.Context, what string, call func(context.Context) error) error
@@ -67,8 +69,18 @@ type runner struct {
 	e     *lab.Env
 	j     *journal
 	steps []Step
+	guard *dataGuard // nil until there is a journal
 
-	backsUpItself bool // see LateBackup
+	backsUpItself bool     // see LateBackup
+	uncopied      []string // see dataGuard
+}
+
+// open continues a journal.
+func (r *runner) open(j *journal, op Operation, steps []Step) {
+	j.written = r.Written
+	r.j = j
+	r.steps = steps
+	r.guard = &dataGuard{e: r.e, op: op, dir: CopiesDir(r.e.Cluster, j.state.ID), uncopied: r.uncopied}
 }
 
 // performParts performs the parts of a Sequence, as long as their steps are the planned ones. All decide on the survey
@@ -106,15 +118,17 @@ func (r *runner) perform(ctx context.Context, name string, op Operation, steps [
 		return err
 	}
 	before := r.observe(ctx)
-	if r.j, err = createJournal(r.e.Cluster, name); err != nil {
+	j, err := createJournal(r.e.Cluster, name)
+	if err != nil {
 		return err
 	}
-	defer r.j.close()
-	r.steps, r.j.written = steps, r.Written
-	if err := r.j.write(Record{Mark: markPlan, Name: name, Plan: plan, Before: before, Numbering: r.Numbering}); err != nil {
+	defer j.close()
+	r.open(j, op, steps)
+	first := Record{Mark: markPlan, Name: name, Plan: plan, Before: before, Numbering: r.Numbering, Uncopied: r.uncopied}
+	if err := j.write(first); err != nil {
 		return err
 	}
-	return r.doSteps(ctx)
+	return r.explainUnfinished(ctx, r.doSteps(ctx))
 }
 
 // prepare decides, and computes the steps.
@@ -139,7 +153,7 @@ func (r *runner) prepare(ctx context.Context, op Operation, reader *survey.Reade
 		}
 	}
 	return steps, r.wrap(ctx, "check the next starts", func(ctx context.Context) error {
-		return checkMembers(ctx, r.e, steps)
+		return checkMembers(ctx, asGuarded(r.e), steps)
 	})
 }
 
@@ -214,12 +228,23 @@ func (r *runner) doSteps(ctx context.Context) error {
 	if err := r.j.write(Record{Mark: markEnd}); err != nil {
 		return err
 	}
+	var err error
 	for _, s := range r.steps {
-		if err := r.call(ctx, s, "outcome", s.Outcome); err != nil {
-			return err
+		if err = r.call(ctx, s, "outcome", s.Outcome); err != nil {
+			break
 		}
 	}
-	return nil
+	r.removeCopies(ctx, err == nil)
+	return err
+}
+
+// removeCopies is dataGuard.finish. The operation has ended, whatever that can't remove.
+func (r *runner) removeCopies(ctx context.Context, isWell bool) {
+	ctx, cancel := r.e.WithTimeout(ctx, stepLimit)
+	defer cancel()
+	if err := r.guard.finish(ctx, isWell); err != nil {
+		r.e.Note("", "not all temporary copies of the data were removed: %s", err)
+	}
 }
 
 // PreconditionError says that a step was not done, because its precondition doesn't hold or can't be checked. A *lab.Failure
@@ -249,10 +274,21 @@ func (r *runner) call(ctx context.Context, s Step, part string, f func(context.C
 	}
 	e := r.e
 	return r.wrap(ctx, part+": "+s.Name, func(ctx context.Context) error {
-		ctx, cancel := e.WithTimeout(ctx, cmp.Or(s.Limit, stepLimit)+e.StartDelay)
+		withTimeout := e.WithTimeout
+		if r.guard != nil {
+			withTimeout = r.guard.withTimeout
+		}
+		ctx, cancel := withTimeout(ctx, cmp.Or(s.Limit, stepLimit)+e.StartDelay)
 		defer cancel()
 		ctx, stop := e.ShowProgress(ctx, "", s.Title())
 		defer stop()
-		return f(ctx, e)
+		if r.guard == nil {
+			return f(ctx, e)
+		}
+		r.guard.step = s.Name
+		if err := r.guard.settleAll(ctx); err != nil {
+			return err
+		}
+		return f(ctx, r.guard.attach(e))
 	})
 }

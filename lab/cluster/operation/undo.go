@@ -78,7 +78,7 @@ func (r *runner) undoSteps(ctx context.Context, cause error) error {
 			r.e.Note("", "%s, undo step %s: %s", r.Numbering.Name, r.Numbering.of(i), s.Title())
 			if err := r.call(ctx, s, "undo", guardStops(s.Undo)); err != nil {
 				err = fmt.Errorf("undo of step %s, %s: %w", r.Numbering.of(i), s.Title(), err)
-				return errors.Join(cause, lab.Errorf("the rollback is unfinished (`%s` continues it): %w", lab.StepCommand("resume"), err))
+				return errors.Join(cause, lab.Errorf("the rollback is unfinished (`%s` continues it): %w", lab.StepCommand("rollback"), err))
 			}
 		}
 		if err := r.j.write(Record{Mark: markUndone, Step: s.Name}); err != nil {
@@ -113,6 +113,8 @@ func (r *runner) endRollback(ctx context.Context, cause error) error {
 	if err := r.j.write(Record{Mark: markBack, Remains: remains}); err != nil {
 		return errors.Join(cause, err)
 	}
+	isServing := slices.ContainsFunc(r.j.state.before, func(was MemberState) bool { return was.Serving })
+	r.removeCopies(ctx, isServing && len(remains) == 0)
 
 	warning := lab.Messagef("not everything is as before: %s. `%s` shows whether the cluster needs a repair",
 		strings.Join(remains, "; "), r.e.Etcdrill("recover"))

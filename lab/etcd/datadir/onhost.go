@@ -25,6 +25,7 @@ type Summary struct {
 	Size     int64
 	Count    int64 // of its keys
 	Database *Database
+	Grants   []string // see Users.ListGrants; Database loses the permissions on its way from a host
 }
 
 // GobEncode uses JSON, which leaves out the nodes that members can refer to.
@@ -58,6 +59,7 @@ func (j summaryJob) do(context.Context) (s Summary, err error) {
 	}
 
 	s.Count = int64(len(present.sums))
+	s.Grants = s.Database.Users.ListGrants()
 	s.Database.Leased = nil
 	return s, nil
 }

@@ -30,6 +30,26 @@ type Users struct {
 // Names lists the users.
 func (u Users) Names() []string { return slices.Sorted(maps.Keys(u.ByName)) }
 
+// ListGrants describes each role of a user and each permission of a role, sorted.
+func (u Users) ListGrants() (grants []string) {
+	for name, user := range u.ByName {
+		for _, role := range user.GetRoles() {
+			grants = append(grants, fmt.Sprintf("role %q of user %q", role, name))
+		}
+	}
+	for name, role := range u.RolesByName {
+		if name == root { // It may do everything, and etcd doesn't list what is stored for it.
+			continue
+		}
+		for _, p := range role.GetKeyPermission() {
+			keys := fmt.Sprintf("from %q to %q", p.GetKey(), p.GetRangeEnd())
+			grants = append(grants, fmt.Sprintf("%s permission of role %q %s", p.GetPermType(), name, keys))
+		}
+	}
+	slices.Sort(grants)
+	return grants
+}
+
 // root is the role with all rights.
 const root = "root"
 

@@ -47,7 +47,9 @@ func (r *Recovery) Assess(ctx context.Context) (*Assessment, error) {
 	if open != nil {
 		return r.assessInterrupted(ctx, bare, *open)
 	}
-	a, err := r.assessUntilConsistent(ctx, func() (*Assessment, error) { return r.assessCluster(ctx, bare) })
+	a, err := r.assessWithLeftCopies(bare, func() (*Assessment, error) {
+		return r.assessUntilConsistent(ctx, func() (*Assessment, error) { return r.assessCluster(ctx, bare) })
+	})
 	if err == nil && r.Restore.File != "" && !r.mayHaveRestored {
 		a.explainUnusedSnapshot(r.Restore.File)
 	}
@@ -79,7 +81,7 @@ func (r *Recovery) assessCluster(ctx context.Context, bare *lab.Cluster) (*Asses
 	}
 
 	a := &Assessment{Diagnosis: r.diagnose(taken)}
-	p := &planner{Recovery: r, seen: taken.Hosts, findings: a.Findings}
+	p := &planner{Recovery: r, Restore: r.Restore, seen: taken.Hosts, findings: a.Findings}
 	hasNewerCopy := slices.ContainsFunc(a.Findings, func(f diagnosis.Finding) bool { return f.Remedy.Kind == diagnosis.RestoreCopy })
 	if a.Verdict == lab.Pass && !hasNewerCopy {
 		return a, nil
@@ -225,6 +227,7 @@ func (r *Recovery) assessInterrupted(ctx context.Context, bare *lab.Cluster, ope
 		plans[0].Summary = "Finish the rollback"
 	}
 	findings := []diagnosis.Finding{{Urgency: diagnosis.Now, What: "an operation was interrupted: " + open.String()}}
+	findings = append(findings, explainWayOut(ctx, c, open)...)
 	if r.Restore.File != "" {
 		what := "that operation continues with the data that it began with. The snapshot " + r.Restore.File + " changes nothing about it"
 		findings = append(findings, diagnosis.Finding{Urgency: diagnosis.Soon, What: what})

@@ -33,6 +33,9 @@ type planner struct {
 	seen     []found.Host
 	findings []diagnosis.Finding
 
+	// Restore is that of Recovery when the assessment was made. Plans use it again under the lock.
+	Restore restore.Restore
+
 	snapshotUnused string // See plan.Advice.
 }
 

@@ -42,7 +42,10 @@ func putFirst(findings, stops []diagnosis.Finding) []diagnosis.Finding {
 	if len(stops) == 0 {
 		return findings
 	}
-	isSave := func(f diagnosis.Finding) bool { return f.Remedy.Kind == diagnosis.Save && f.Urgency == diagnosis.Now }
+	isSave := func(f diagnosis.Finding) bool {
+		mustStop := slices.ContainsFunc(stops, func(stop diagnosis.Finding) bool { return stop.Host == f.Host })
+		return f.Remedy.Kind == diagnosis.Save && (f.Urgency == diagnosis.Now || mustStop)
+	}
 	saves := slices.DeleteFunc(slices.Clone(findings), func(f diagnosis.Finding) bool { return !isSave(f) })
 	return slices.Concat(saves, stops, slices.DeleteFunc(findings, isSave))
 }

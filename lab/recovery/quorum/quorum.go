@@ -88,6 +88,12 @@ func (q *RecoverQuorum) Follow(d plan.Quorum) {
 	}
 }
 
+// ContinuesWith implements operation.Replacing.
+func (q *RecoverQuorum) ContinuesWith(m *lab.Node) bool {
+	rebuild, isRebuild := q.parts[len(q.parts)-1].Operation.(*restore.Restore)
+	return !isRebuild || rebuild.ContinuesWith(m)
+}
+
 // TakeOverBackup implements operation.LateBackup.
 func (q *RecoverQuorum) TakeOverBackup() bool {
 	s, ok := q.parts[0].Operation.(*SaveSurvivor)

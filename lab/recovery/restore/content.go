@@ -34,6 +34,9 @@ type Content struct {
 	Users  []string `json:",omitempty"`
 	Roles  []string `json:",omitempty"`
 	Leases int      `json:",omitempty"`
+
+	Grants      []string `json:",omitempty"` // see datadir.Users.ListGrants
+	AuthEnabled bool     `json:",omitempty"`
 }
 
 // readContent verifies and reads a snapshot, or the copy of a database, in a file of this
@@ -52,13 +55,14 @@ func readContent(name, file string, asCopy bool) (c Content, db *datadir.Databas
 	if db, err = datadir.ReadDatabase(file); err != nil {
 		return Content{}, nil, lab.Failf("snapshot %s is not an etcd database: %s", name, err)
 	}
-	return newContent(datadir.Summary{SHA256: c.SHA256, Size: c.Size, Count: int64(len(db.Keys)), Database: db}), db, nil
+	summary := datadir.Summary{SHA256: c.SHA256, Size: c.Size, Count: int64(len(db.Keys)), Database: db, Grants: db.Users.ListGrants()}
+	return newContent(summary), db, nil
 }
 
 func newContent(s datadir.Summary) Content {
 	db := s.Database
 	c := Content{SHA256: s.SHA256, Size: s.Size, Revision: db.Revision, Last: db.Last, Keys: s.Count, Index: db.Index,
-		Users: db.Users.Names(), Roles: db.Users.Roles, Leases: len(db.Leases)}
+		Users: db.Users.Names(), Roles: db.Users.Roles, Leases: len(db.Leases), Grants: s.Grants, AuthEnabled: db.Users.Enabled}
 	for _, m := range db.Members {
 		c.IDs = append(c.IDs, m.HexID())
 	}

@@ -5,9 +5,11 @@ import (
 	"errors"
 	"io/fs"
 	"os"
+	"slices"
 
 	"github.com/etcdrill/etcdrill/lab"
 	"github.com/etcdrill/etcdrill/lab/etcd/datadir"
+	"github.com/etcdrill/etcdrill/lab/recovery/plan"
 )
 
 // Source is where the data of a restore comes from.
@@ -47,6 +49,16 @@ func (r *Restore) findFile() Source {
 }
 
 func (r *Restore) isSalvaged() bool { return r.source() == fromSalvage || r.source() == fromMoment }
+
+// ContinuesWith implements operation.Replacing. A snapshot that is made of the members' files is on all targets before any stops,
+// so only a single target has the last copy.
+func (r *Restore) ContinuesWith(m *lab.Node) bool {
+	if r.source() == fromSurvivor {
+		return m.Name == r.From
+	}
+	isOfHost := r.isSalvaged() || r.source() == fromHost
+	return isOfHost && slices.Equal(plan.Targets(r.Decided.Nodes), []string{m.Name})
+}
 
 // withSnapshot calls do with the snapshot that is restored, as a file of this machine.
 func (r *Restore) withSnapshot(ctx context.Context, e *lab.Env, do func(file string) error) error {

@@ -3,9 +3,7 @@ package restore
 import (
 	"context"
 	"slices"
-	"strings"
 
-	"github.com/etcdrill/etcdrill/lab"
 	"github.com/etcdrill/etcdrill/lab/cluster/inspect/survey"
 	"github.com/etcdrill/etcdrill/lab/recovery/internal/decide"
 	"github.com/etcdrill/etcdrill/lab/recovery/plan"
@@ -60,16 +58,4 @@ func (r *Restore) ListOldMembers(old *survey.Record) (names []string) {
 		return nil
 	}
 	return names
-}
-
-// AdviseDataDir returns the command that restores a kept data directory in the place of a running cluster. hosts may be empty.
-//
-// The directory may be of a cluster that no journal knows. And a database has no checksums, so the values that are older than
-// its WAL can never be proved exact.
-func AdviseDataDir(c *lab.Cluster, host, dir string, hosts []string) lab.Advice {
-	args := []string{"restore", dir, "--from", host}
-	if len(hosts) > 0 {
-		args = append(args, "--hosts", strings.Join(hosts, ","))
-	}
-	return c.Etcdrill(append(args, "--force", "--foreign", "--inexact")...)
 }

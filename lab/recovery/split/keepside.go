@@ -105,7 +105,11 @@ func (k *KeepSide) PlanOn(ctx context.Context, reader *survey.Reader) (offered g
 	}
 	k.steps = append(k.steps, last)
 	offered.Steps = append(offered.Steps, last)
-	offered.Loss.Writes = k.side.ListLosses()
+	offered.Loss.Writes = slices.Concat(k.side.ListLosses(), offered.Loss.Writes)
+	if k.side.Rebuild {
+		kept := e.Only(func(m *lab.Node) bool { return slices.Contains(k.Keep, m.Name) })
+		operation.FindUncopied(ctx, e, kept.Nodes).AddTo(&offered)
+	}
 	offered.Loss.Count = countLoss(k.side)
 	if k.side.NoUndo != "" {
 		offered.NoUndo = []string{k.side.NoUndo}

@@ -197,6 +197,10 @@ func (a commands) endOperation(direction operation.Direction, short string) *cob
 	labName := cli.LabFlag(cmd)
 	lose := cmd.Flags().Bool("lose-writes", false, "roll back even if clients lose writes that a restored cluster has accepted")
 	dry := cmd.Flags().Bool("dry-run", false, "print the plan, and change nothing")
+	var abandon bool
+	if direction == operation.Backward {
+		cmd.Flags().BoolVar(&abandon, "abandon", false, "give up on the operation: undo and delete nothing, and say where its data is")
+	}
 	cli.AllowExisting(cmd, true, true)
 	if direction == operation.Forward {
 		cli.AllowCAKey(cmd)
@@ -205,6 +209,9 @@ func (a commands) endOperation(direction operation.Direction, short string) *cob
 		c, err := a.History(cmd.Context(), *labName)
 		if err != nil {
 			return err
+		}
+		if abandon {
+			return a.abandon(cmd.Context(), c, *labName, *dry)
 		}
 		undo, err := gameday.FindInterruptedUndo(c)
 		if err != nil {
@@ -231,7 +238,7 @@ func (a commands) endOperation(direction operation.Direction, short string) *cob
 		if err := a.Pass(cmd.Context(), request); err != nil || *dry {
 			return err
 		}
-		return a.PrintPass(use)
+		return a.printEnded(direction, ending.State())
 	}
 	return cmd
 }

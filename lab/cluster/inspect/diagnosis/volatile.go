@@ -13,6 +13,9 @@ func (c *cluster) explainVolatile(s server) Finding {
 	if s.Supervision.Disposable {
 		f.Urgency = Soon // some charts run it that way on purpose
 	}
+	if s.Volatile.CanPutBack {
+		f.Urgency = Soon // It is how the unit was set up, and no repair has to wait for it.
+	}
 	f.Remedy = Remedy{Kind: Save, Member: s.host.Name, Before: fix}
 	return f
 }

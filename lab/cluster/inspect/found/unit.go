@@ -19,7 +19,8 @@ type SystemdUnit map[string]string
 
 const unitProperties = "Id,Names,LoadState,ActiveState,SubState,UnitFileState,NeedDaemonReload,MemoryMax,MemoryLimit,MainPID,User," +
 	"FragmentPath,ExecStart,Environment,EnvironmentFiles,WorkingDirectory,RootDirectory,BindPaths,BindReadOnlyPaths," +
-	"DropInPaths,LimitNOFILE,LimitFSIZE,TimeoutStartUSec,WantedBy,RequiredBy,BoundBy,UpheldBy,TriggeredBy"
+	"DropInPaths,LimitNOFILE,LimitFSIZE,TimeoutStartUSec,WantedBy,RequiredBy,BoundBy,UpheldBy,TriggeredBy," +
+	"RuntimeDirectory,RuntimeDirectoryPreserve"
 
 // Runs tells whether systemd has started the unit, or is about to.
 func (u SystemdUnit) Runs() bool {

@@ -17,6 +17,8 @@ type Cluster struct {
 	Unread []string
 	// HasNewerCopy says that a copy which no member uses may have writes that all of them lack.
 	HasNewerCopy bool
+	// PutsBack says that whoever stops a member puts back the files that the stop deletes, where that is possible. Operations do.
+	PutsBack bool
 }
 
 // Member is a member, or a host that may become one.
@@ -40,7 +42,7 @@ type Member struct {
 
 // Of returns the cluster of an operation's survey.
 func Of(s *survey.Cluster) Cluster {
-	c := Cluster{Serves: s.Serves || len(s.List.Members) > 0}
+	c := Cluster{Serves: s.Serves || len(s.List.Members) > 0, PutsBack: true}
 	if s.Split.Separate { // Within one cluster, a plan compares the logs. They tell more than the databases.
 		c.Split = &s.Split
 		c.Serves = false

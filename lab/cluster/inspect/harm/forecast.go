@@ -51,7 +51,7 @@ func (s *state) count() (f Forecast) {
 
 // explainLostQuorum excuses the stop of a member that was saved from files which end with its process. It can't stay as it is.
 func explainLostQuorum(cause []*member, after Forecast) []Harm {
-	if slices.ContainsFunc(cause, func(m *member) bool { return m.isVolatile() && m.saved }) {
+	if slices.ContainsFunc(cause, func(m *member) bool { return m.volatile && m.saved }) {
 		return nil
 	}
 	return []Harm{{Kind: LosesQuorum, Members: listHosts(cause), Certain: true, What: "lose quorum: " + after.String()}}

@@ -116,7 +116,7 @@ func (s *state) sideServes(side int) bool {
 
 // findBlankBesideVolatile is for a cluster that serves now, but may not once its volatile members have been saved and stopped.
 func (s *state) findBlankBesideVolatile() []risk {
-	if !s.has((*member).isVolatile) {
+	if !s.has(func(m *member) bool { return m.volatile }) {
 		return nil
 	}
 	return newRisks(s.where(func(m *member) bool { return m.DataState() == survey.Blank && !m.active }), outvoting())

@@ -33,11 +33,9 @@ func (s *state) check(act lab.Act, targets []*member) []Harm {
 	return nil
 }
 
-func (m *member) isVolatile() bool { return m.Volatile.Why != "" }
-
 func checkStop(targets []*member) (harms []Harm) {
 	for _, m := range targets {
-		if m.isVolatile() && m.active && !m.saved {
+		if m.volatile && m.active && !m.saved {
 			harms = append(harms, m.explainVolatile())
 		}
 	}
@@ -96,7 +94,7 @@ func (s *state) checkPause(m *member) []Harm {
 
 // checkRestore finds data that nobody has compared with what is restored. A save doesn't help, because the restore doesn't read it.
 func (s *state) checkRestore() (harms []Harm) {
-	for _, m := range s.where(func(m *member) bool { return m.isVolatile() && !m.givenUp }) {
+	for _, m := range s.where(func(m *member) bool { return m.volatile && !m.givenUp }) {
 		harms = append(harms, m.explainVolatile())
 	}
 	if len(s.Unread) > 0 {

@@ -20,7 +20,8 @@ type member struct {
 	Member
 	active  bool // it runs, or its supervisor keeps trying to start it
 	serving bool
-	saved   bool
+	// volatile says that a stop would destroy its data, and saved that there is a copy.
+	volatile, saved bool
 	// replaced says that it no longer has the data that was read, and givenUp that nobody needs that data.
 	replaced, givenUp bool
 }
@@ -29,7 +30,9 @@ func newState(c Cluster, acts []lab.Act) *state {
 	s := &state{Cluster: c, unblocks: slices.ContainsFunc(acts, Unblocks)}
 	for _, m := range c.Members {
 		isActive := !m.Absent && (m.Runs() || m.Starting || m.Answer.Status.Up)
-		s.members = append(s.members, &member{Member: m, active: isActive, serving: m.Answer.Serves()})
+		isPutBack := c.PutsBack && m.Volatile.CanPutBack
+		isVolatile := m.Volatile.Why != "" && !isPutBack
+		s.members = append(s.members, &member{Member: m, active: isActive, serving: m.Answer.Serves(), volatile: isVolatile})
 	}
 	return s
 }

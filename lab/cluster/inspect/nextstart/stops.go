@@ -36,7 +36,8 @@ func CheckStop(ctx context.Context, e *lab.Env, m *lab.Node, s *found.Server) er
 	if err := s.ReadVolatile(ctx, m.Host); err != nil {
 		return fmt.Errorf("what a stop leaves of the data of %s is unknown: %w", m.Name, err)
 	}
-	if s.Volatile.Why == "" {
+	isPutBack := s.Volatile.CanPutBack && e.AroundStop != nil
+	if s.Volatile.Why == "" || isPutBack {
 		return nil
 	}
 	return lab.Failf("a stop of %s would destroy its data, because %s. Save it first:\n  %s\n%s",

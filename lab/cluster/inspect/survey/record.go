@@ -112,6 +112,8 @@ type Volatile struct {
 	Why      string // continues "because"
 	Fix      string // a sentence about what to do once there is a snapshot
 	Database string // where the host can read it meanwhile
+	// CanPutBack says that etcd starts with its files again once they are written to the same paths, as operations do.
+	CanPutBack bool `json:",omitempty"`
 }
 
 // HasFailed tells that a stopped server has ended with an error.
