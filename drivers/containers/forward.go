@@ -42,6 +42,7 @@ func (s *Site) Forward(ctx context.Context) (*Forwarded, error) {
 			ports = append(ports, port)
 			r.URL = port.scheme + "://" + net.JoinHostPort(m.Name, port.number)
 			r.MemoryLimit = m.MemoryLimit
+			r.Settings = port.start.All
 			r.Dial = func(ctx context.Context) (net.Conn, error) { return m.Dial(ctx, port.number) }
 		}
 	}

@@ -149,7 +149,7 @@ func chooseServer(node string, h found.Host, unit string) (*found.Server, error)
 	case other.WhyNotAdopted() != "" && isAlone:
 		return other, fmt.Errorf("%w\n%w", noUnit(node, unit), &unadoptable{node, other})
 	case service == "":
-		return nil, fmt.Errorf("%w. It has several etcds. Reach one without a unit through --endpoints", noUnit(node, unit))
+		return nil, fmt.Errorf("%w. It has several etcds. `etcdrill status --endpoints URL` reaches one without a unit", noUnit(node, unit))
 	case service == other.Unit:
 		return nil, fmt.Errorf("%w. There is %s", noUnit(node, unit), service)
 	case isAlone:

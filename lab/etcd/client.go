@@ -92,7 +92,7 @@ func StockClient(c *lab.Cluster, through []*lab.Node) (*clientv3.Client, error) 
 func Local(c *lab.Cluster, m *lab.Node) (*clientv3.Client, error) {
 	cfg := clientv3.Config{
 		Endpoints:   []string{m.Etcd.LocalURL},
-		DialOptions: append(dialOptions(c), ViaHosts(m)),
+		DialOptions: memberOptions(c, m),
 		Logger:      zap.NewNop(),
 	}
 	return secure(c, cfg)
@@ -182,6 +182,6 @@ func connect(c *lab.Cluster, m *lab.Node, how ...grpc.DialOption) (*grpc.ClientC
 			return nil, fmt.Errorf("%s uses TLS at %s, but etcdrill has no certificates for it", m.Name, m.Etcd.LocalURL)
 		}
 	}
-	how = append(append(dialOptions(c), ViaHosts(m), grpc.WithTransportCredentials(creds), grpc.WithDisableServiceConfig()), how...)
+	how = append(append(memberOptions(c, m), grpc.WithTransportCredentials(creds), grpc.WithDisableServiceConfig()), how...)
 	return grpc.NewClient("passthrough:///"+u.Host, how...)
 }

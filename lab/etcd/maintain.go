@@ -24,7 +24,7 @@ func Compact(ctx context.Context, e *lab.Env, m *lab.Node, revision int64, physi
 	if physical {
 		args = append(args, "--physical", TimeLeft(ctx)) // with a million keys, etcdctl's limit of 5s is too short
 	}
-	if _, err := Tool(ctx, e, m, "etcdctl", args...); err != nil || revision < 2 {
+	if err := request(ctx, e, m, sendCompact(revision, physical), args...); err != nil || revision < 2 {
 		return err // there is no history to check
 	}
 	gone, err := Compacted(ctx, e, m, revision)
@@ -64,10 +64,12 @@ func Defrag(ctx context.Context, e *lab.Env, m *lab.Node) error {
 		return fmt.Errorf("%s: %w", m.Name, err)
 	}
 	// Defragmentation copies the whole database, so etcdctl's limit of 5s is too short.
-	if _, err := Tool(ctx, e, m, "etcdctl", "defrag", TimeLeft(ctx)); err != nil {
+	if err := request(ctx, e, m, sendDefragment, "defrag", TimeLeft(ctx)); err != nil {
 		return err
 	}
-	after, err := cli.Status(ctx, m.Etcd.LocalURL)
+	soon, cancel := context.WithTimeout(ctx, max(time.Minute, e.Spec.Long(10*answer))) // The client would wait for a dead member.
+	defer cancel()
+	after, err := cli.Status(soon, m.Etcd.LocalURL)
 	if err != nil {
 		return fmt.Errorf("%s was defragmented, but can't verify it: %w", m.Name, err)
 	}
@@ -82,7 +84,7 @@ func Defrag(ctx context.Context, e *lab.Env, m *lab.Node) error {
 // Disarm disarms all alarms. It returns a *lab.Failure if an alarm returns, as NOSPACE
 // does if no space was freed.
 func Disarm(ctx context.Context, e *lab.Env, m *lab.Node) error {
-	if _, err := Tool(ctx, e, m, "etcdctl", "alarm", "disarm"); err != nil {
+	if err := request(ctx, e, m, sendDisarm, "alarm", "disarm"); err != nil {
 		return err
 	}
 	still, err := Alarms(ctx, e, m)

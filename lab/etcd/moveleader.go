@@ -4,7 +4,13 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"strconv"
 	"time"
+
+	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
+	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
+	"google.golang.org/grpc/codes"
+	"google.golang.org/grpc/status"
 
 	"github.com/etcdrill/etcdrill/lab"
 )
@@ -31,13 +37,12 @@ func MoveLeader(ctx context.Context, e *lab.Env, to *lab.Node) error {
 			return nil
 		}
 		// It must be sent to the leader (FE29).
-		limit := "--command-timeout=" + (time.Second + 2*e.Spec.Election).String()
-		_, err = Tool(ctx, e, leader, "etcdctl", "move-leader", next.ID, limit)
+		limit := time.Second + 2*e.Spec.Election
+		err = request(ctx, e, leader, sendMoveLeader(next.ID, limit), "move-leader", next.ID, "--command-timeout="+limit.String())
 		if err == nil {
 			break
 		}
-		var exit *lab.ExitError
-		if !errors.As(err, &exit) || !printed(exit, transfer...) || lab.Sleep(ctx, 100*time.Millisecond) != nil {
+		if !isTransferRefused(err) || lab.Sleep(ctx, 100*time.Millisecond) != nil {
 			return err
 		}
 		e.Note(leader.Name, "the leader did not change in time. Trying again")
@@ -58,6 +63,27 @@ func MoveLeader(ctx context.Context, e *lab.Env, to *lab.Node) error {
 		return &lab.Failure{What: "leader after a confirmed move", Want: to.Name, Got: got}
 	}
 	return err
+}
+
+func sendMoveLeader(to string, limit time.Duration) sender {
+	return func(ctx context.Context, _ pb.KVClient, mt pb.MaintenanceClient) error {
+		id, err := strconv.ParseUint(to, 16, 64)
+		if err != nil {
+			return err
+		}
+		ctx, cancel := context.WithTimeout(ctx, limit)
+		defer cancel()
+		_, err = mt.MoveLeader(ctx, &pb.MoveLeaderRequest{TargetID: id})
+		return err
+	}
+}
+
+// isTransferRefused tells that a move may work at the next try.
+func isTransferRefused(err error) bool {
+	if exit, ok := errors.AsType[*lab.ExitError](err); ok {
+		return printed(exit, transfer...)
+	}
+	return status.Code(err) == codes.DeadlineExceeded || errors.Is(err, rpctypes.ErrGRPCNotLeader)
 }
 
 // WaitForLeader waits until the cluster has a leader, for at most the given time. It

@@ -20,7 +20,7 @@ const DefaultQuota = 2 << 30
 // ReadQuota reads the quota of a running member from its metrics, or else from its configuration.
 // The status has it only since etcd 3.6. A negative quota is none.
 func ReadQuota(ctx context.Context, m *lab.Node) (int64, error) {
-	if quota, ok := ReadMetrics(ctx, m)["etcd_server_quota_backend_bytes"]; ok {
+	if quota, ok := readOwnMetrics(ctx, m)["etcd_server_quota_backend_bytes"]; ok {
 		return cmp.Or(int64(quota), DefaultQuota), nil
 	}
 	s, err := settings.Read(ctx, m)

@@ -93,6 +93,8 @@ func TestFreeSpaceFullOfLiveKeys(t *testing.T) {
 	setQuota(3 << 20)
 	raiseAlarm()
 	wantFailure("above the quota", freeSpace(operation.Options{}), 1)
+	noSnapshot := operation.Options{Backup: func(context.Context, *lab.Env) error { return errors.New("one more snapshot") }}
+	wantFailure("again from cron", operation.Run(t.Context(), b.Env, "free-space", &members.FreeSpace{OnlyOnAlarm: true}, noSnapshot), 1)
 
 	// The remedy works.
 	b.Client(t, func(ctx context.Context, cli *clientv3.Client) error {

@@ -48,7 +48,7 @@ func Operations() operation.Table {
 		Name: "rolling-restart", Doc: "Restart all members, one at a time",
 		New: func() operation.Operation { return &members.RollingRestart{} }, Group: "member",
 	}, {
-		Name: "defrag-all", Doc: "Defragment all members, one at a time", Needs: lab.NeedRequests,
+		Name: "defrag-all", Doc: "Defragment all members, one at a time", Needs: lab.NeedRequests, InContainers: true,
 		New: func() operation.Operation { return &members.DefragAll{} }, Group: "member",
 	}, {
 		Name: "free-space", Doc: "Clear a NOSPACE alarm: compact, defragment, disarm", Needs: lab.NeedRequests, InContainers: true,
@@ -64,13 +64,13 @@ func Operations() operation.Table {
 		Name: "run-by", Doc: "Move etcd out of kubeadm's static Pods, or back",
 		New: func() operation.Operation { return &members.RunBy{} }, Group: "member",
 	}, {
-		Name: "upgrade", Doc: "Upgrade etcd, one member at a time",
+		Name: "upgrade", Doc: "Upgrade etcd in a lab, one member at a time", OnlyLabs: true,
 		New: func() operation.Operation { return &upgrade.Upgrade{} },
 	}, {
 		Name: "upgrade-kubernetes", Doc: "Upgrade Kubernetes, one node at a time",
 		New: func() operation.Operation { return &upgrade.UpgradeKubernetes{} },
 	}, {
-		Name: "rotate", Doc: "Renew all certificates, without downtime",
+		Name: "rotate", Doc: "Renew all certificates of a lab, without downtime", OnlyLabs: true,
 		New: func() operation.Operation { return &upgrade.Rotate{} },
 	}, {
 		// A part of undelete.

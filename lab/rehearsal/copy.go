@@ -42,6 +42,8 @@ type Options struct {
 	WithoutSecrets bool
 	// Down also copies a cluster without a quorum, with the data of its best member.
 	Down bool
+	// NeedsSameEtcd refuses a copy that would run another version than the members.
+	NeedsSameEtcd bool
 	// IsDry says that no lab will start, so no etcd is downloaded or built.
 	IsDry bool
 }
@@ -70,6 +72,9 @@ func Take(ctx context.Context, e *lab.Env, o Options) (c *Copy, err error) {
 	}
 	c.Spec = newSpec(e.Cluster)
 	c.Spec.Members, c.Spec.Spares = len(c.voters), len(e.Nodes)-len(c.voters)
+	if e.Spec.IsEndpointsOnly() {
+		c.completeFromClientPort(ctx, e)
+	}
 	if e.Spec.Kube.HasPods() {
 		c.note("the API servers of the copy have no controllers and no kubelets, so nothing acts on its data")
 	}
@@ -92,7 +97,9 @@ func Take(ctx context.Context, e *lab.Env, o Options) (c *Copy, err error) {
 	if c.dir, err = backup.TempDir(os.TempDir()); err != nil {
 		return nil, err
 	}
-	c.takeEtcd(ctx, e)
+	if err := c.takeEtcd(ctx, e); err != nil {
+		return nil, errors.Join(err, c.Close())
+	}
 	save := (&backup.SaveSnapshot{Store: c.dir, NoBoot: true}).Do
 	if _, leads := lab.FindLeader(c.look); !leads && o.Down {
 		c.note("%s has no quorum, so the copy has the data of its best member", e.Title())

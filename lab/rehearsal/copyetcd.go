@@ -17,7 +17,7 @@ import (
 )
 
 // takeEtcd gives the copy the etcd that the members run. After an upgrade, that is not the one in the Spec of their lab.
-func (c *Copy) takeEtcd(ctx context.Context, e *lab.Env) {
+func (c *Copy) takeEtcd(ctx context.Context, e *lab.Env) error {
 	running := slices.DeleteFunc(slices.Clone(c.look), func(s lab.Status) bool {
 		return s.Version == "" || !slices.Contains(c.voters, s.Name)
 	})
@@ -28,7 +28,7 @@ func (c *Copy) takeEtcd(ctx context.Context, e *lab.Env) {
 		return readVersion(ctx, cmp.Or(c.Spec.EtcdOf[s.Name], c.Spec.Etcd)) != s.Version
 	}
 	if !slices.ContainsFunc(running, runsAnother) {
-		return
+		return nil
 	}
 
 	first := running[0]
@@ -38,16 +38,25 @@ func (c *Copy) takeEtcd(ctx context.Context, e *lab.Env) {
 	c.Spec.Etcd = ""
 	c.Spec.EtcdOf = nil
 	if first.Version == embedded.Version {
-		return
+		return nil
 	}
 	var err error
 	if c.Spec.Etcd, err = fetchEtcd(ctx, e, first.Name, filepath.Join(c.dir, "programs")); err == nil {
-		return
+		return nil
+	}
+	if c.options.NeedsSameEtcd || e.Spec.IsEndpointsOnly() {
+		if err = c.takeRelease(ctx, e, first.Version); err == nil {
+			return nil
+		}
+	}
+	if c.options.NeedsSameEtcd {
+		return fmt.Errorf("the copy must run etcd %s as the members do: %w", first.Version, err)
 	}
 	c.note("the members of %s run etcd %s, which can't run here (%s)", e.Title(), first.Version, err)
 	if !e.Spec.IsDirect() {
 		c.note("`etcdrill up --like %s --etcd %s` makes a copy that runs this version", e.ID, release.Core(first.Version))
 	}
+	return nil
 }
 
 // readVersion returns the version of a lab.Spec.Etcd, or "" if it can't be read.

@@ -12,9 +12,15 @@ import (
 // VerifyRehearsable returns an error if an operation could pass on a copy, although it would not go that way on the original.
 // A copy is restored from a snapshot, so it lacks the original's log, alarms and hosts. It changes nothing.
 func VerifyRehearsable(ctx context.Context, original *lab.Env, k operation.Kind, change *operation.Change) error {
-	err := original.RefuseUnmet(k.Needs)
+	var err error
+	if !k.OnlyLabs { // Otherwise the owner's tools will stop and start the members.
+		err = original.RefuseUnmet(k.Needs)
+	}
 	if err == nil {
 		_, err = change.Plan(ctx, original)
+	}
+	if errors.As(err, new(*operation.OnlyLabsError)) { // The copy is a lab.
+		err = nil
 	}
 	if refused, ok := errors.AsType[*operation.RefusedError](err); ok {
 		return refused.Cause

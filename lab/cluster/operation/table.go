@@ -17,6 +17,8 @@ type Kind struct {
 	Needs lab.Need
 	// InContainers says that its command also works where only containers can be reached, and not their machines.
 	InContainers bool
+	// OnlyLabs says that it refuses members that another tool has set up, with an *OnlyLabsError. It can be rehearsed on a copy of them.
+	OnlyLabs bool
 	// Backup says that the operation replaces data, so its command saves a backup first.
 	Backup bool
 	// NoBackup says why no backup is saved before it, not even of an existing cluster. It is empty if one is.
@@ -29,6 +31,24 @@ type Kind struct {
 func (k Kind) Perform(ctx context.Context, e *lab.Env, op Operation, o Options) error {
 	return Run(ctx, e, k.Name, op, o)
 }
+
+// Routine is an operation that needs only the client ports of the members, and leaves nothing to undo. Its command takes
+// --endpoints, and --yes for cron.
+type Routine interface {
+	Operation
+	// Omitted says after Decide what was asked for and is not in the steps. That sets the exit code of the command.
+	Omitted() error
+}
+
+// OnlyLabsError is the refusal of Kind.OnlyLabs.
+type OnlyLabsError struct{ Member string }
+
+func (e *OnlyLabsError) Error() string {
+	return "etcd on " + e.Member + " was not set up by etcdrill. Use the tool that set it up, such as kubeadm"
+}
+
+// Unwrap makes it a refusal.
+func (e *OnlyLabsError) Unwrap() error { return lab.Failf("%s", e.Error()) }
 
 // Sequence is an operation that consists of others, each with a journal of its own. Its steps are
 // those of all parts. They are confirmed once, and a part that comes to other steps is not done.

@@ -25,13 +25,41 @@ import (
 //
 // A compaction can't be undone.
 type FreeSpace struct {
-	Decided plan.FreeSpace `yaml:"-"`
+	// OnlyOnAlarm is for runs that nobody watches.
+	OnlyOnAlarm bool           `yaml:"-" json:",omitempty"`
+	Decided     plan.FreeSpace `yaml:"-"`
 }
 
 // Decide implements operation.Operation.
-func (f *FreeSpace) Decide(ctx context.Context, _ *lab.Env, reader *survey.Reader) (err error) {
-	f.Decided, err = decide.With(ctx, reader, (*plan.Planner).FreeSpace)
+func (f *FreeSpace) Decide(ctx context.Context, e *lab.Env, reader *survey.Reader) (err error) {
+	f.Decided, err = decide.With(ctx, reader, func(p *plan.Planner) (plan.FreeSpace, error) { return p.FreeSpace(f.OnlyOnAlarm) })
+	if err == nil && f.OnlyOnAlarm && f.Decided.Revision > 0 {
+		return f.refuseFutile(ctx, e)
+	}
 	return err
+}
+
+// refuseFutile keeps a cron job from saving a snapshot and pausing the members again and again, once it has done all that it can.
+func (f *FreeSpace) refuseFutile(ctx context.Context, e *lab.Env) error {
+	u, unknown := findFullest(ctx, e, f.Decided.Was)
+	canShrink := !u.isLearner && u.Size-u.Used > u.Size/20
+	if unknown != nil || u.Percent() < 100 || canShrink {
+		return nil
+	}
+	return withLeader(func(ctx context.Context, e *lab.Env, m *lab.Node) error {
+		if isCompacted, err := etcd.Compacted(ctx, e, m, f.Decided.Revision); err != nil || !isCompacted {
+			return err
+		}
+		return checkHeadroom(ctx, e, f.Decided.Was)
+	})(ctx, e)
+}
+
+// Omitted implements operation.Routine.
+func (f *FreeSpace) Omitted() error {
+	if err := f.Decided.Omissions.Err(); err != nil {
+		return lab.Errorf("the cluster accepts writes, but the alarm may return.\n%w", err)
+	}
+	return nil
 }
 
 // probe is the key of the test write.
@@ -50,12 +78,7 @@ func (f *FreeSpace) Steps(e *lab.Env) ([]operation.Step, error) {
 		Details:  []string{"no command brings the older revisions back"},
 		Lasting:  "a compaction can't be undone",
 		Limit:    control.LargeDataLimit,
-		Do: withLeader(func(ctx context.Context, e *lab.Env, m *lab.Node) error {
-			if gone, err := etcd.Compacted(ctx, e, m, d.Revision); err != nil || gone {
-				return err
-			}
-			return etcd.Compact(ctx, e, m, d.Revision, true)
-		}),
+		Do:       withLeader(f.compact),
 		Verify: withLeader(func(ctx context.Context, e *lab.Env, m *lab.Node) error {
 			gone, err := etcd.Compacted(ctx, e, m, d.Revision)
 			if err == nil && !gone {
@@ -70,7 +93,8 @@ func (f *FreeSpace) Steps(e *lab.Env) ([]operation.Step, error) {
 	})
 	c.defragMembers(d.Order)
 	c.AddStep(operation.Step{
-		Name: "disarm the alarms",
+		Name:   "disarm the alarms",
+		Before: withLeader(refuseOtherAlarms),
 		Do: f.unlessFull(func(ctx context.Context, e *lab.Env, m *lab.Node) error {
 			if u, err := findFullest(ctx, e, d.Was); err == nil && u.Percent() >= 100 {
 				e.Note("", "the alarm stays active, because %s", u)
@@ -84,7 +108,7 @@ func (f *FreeSpace) Steps(e *lab.Env) ([]operation.Step, error) {
 		Name:  "write a key and verify that no alarm returns",
 		Limit: control.LargeDataLimit,
 		Do: f.unlessFull(func(ctx context.Context, e *lab.Env, m *lab.Node) error {
-			_, err := etcd.Tool(ctx, e, m, "etcdctl", "put", probe, d.Was.Token)
+			err := etcd.PutKey(ctx, e, m, probe, d.Was.Token)
 			return errors.Join(err, deleteProbe(ctx, e, m))
 		}),
 		Verify:  f.unlessFull(verifyNoAlarm),
@@ -92,6 +116,34 @@ func (f *FreeSpace) Steps(e *lab.Env) ([]operation.Step, error) {
 		Outcome: func(ctx context.Context, e *lab.Env) error { return checkHeadroom(ctx, e, d.Was) },
 	})
 	return c.Finish()
+}
+
+// compact returns when each member that is defragmented next has freed its pages.
+func (f *FreeSpace) compact(ctx context.Context, e *lab.Env, leader *lab.Node) error {
+	revision := f.Decided.Revision
+	gone, err := etcd.Compacted(ctx, e, leader, revision)
+	if err == nil && !gone {
+		err = etcd.Compact(ctx, e, leader, revision, true)
+	}
+	if err != nil {
+		return err
+	}
+	members, err := control.FindNodes(e.Cluster, f.Decided.Order)
+	if err != nil {
+		return err
+	}
+	return lab.Each(members, func(_ int, m *lab.Node) error { return etcd.WaitForCompaction(ctx, e.Cluster, m, revision) })
+}
+
+// refuseOtherAlarms keeps a CORRUPT alarm that has come since the plan from being disarmed with the others.
+func refuseOtherAlarms(ctx context.Context, e *lab.Env, m *lab.Node) error {
+	alarms, err := etcd.Alarms(ctx, e, m)
+	for _, alarm := range alarms {
+		if !strings.HasPrefix(alarm, "NOSPACE") {
+			return lab.Failf("the cluster now has the alarm %s, which must stay", alarm)
+		}
+	}
+	return err
 }
 
 // unlessFull is withLeader for what can't work while the database is still full. That is no reason
@@ -118,6 +170,5 @@ func verifyNoAlarm(ctx context.Context, e *lab.Env, m *lab.Node) error {
 }
 
 func deleteProbe(ctx context.Context, e *lab.Env, m *lab.Node) error {
-	_, err := etcd.Tool(ctx, e, m, "etcdctl", "del", probe)
-	return err
+	return etcd.DeleteKey(ctx, e, m, probe)
 }

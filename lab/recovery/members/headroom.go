@@ -13,12 +13,14 @@ import (
 	"github.com/etcdrill/etcdrill/lab/cluster/inspect/survey"
 	"github.com/etcdrill/etcdrill/lab/etcd"
 	"github.com/etcdrill/etcdrill/lab/etcd/datadir"
+	"github.com/etcdrill/etcdrill/lab/recovery/plan"
 	"github.com/etcdrill/etcdrill/lab/recovery/state"
 )
 
 // quotaUse is the space of a member.
 type quotaUse struct {
-	node *lab.Node
+	node      *lab.Node
+	isLearner bool
 	survey.Space
 }
 
@@ -37,7 +39,8 @@ func findFullest(ctx context.Context, e *lab.Env, was state.Cluster) (quotaUse, 
 	if err != nil {
 		return quotaUse{}, err
 	}
-	return quotaUse{node: now.Node(fullest), Space: fullest.Space}, nil
+	listed, _ := was.Members.Find(fullest.Name)
+	return quotaUse{node: now.Node(fullest), isLearner: listed.Learner, Space: fullest.Space}, nil
 }
 
 // checkHeadroom returns a *lab.Failure if a member is still close to its quota. It says what takes
@@ -47,13 +50,16 @@ func checkHeadroom(ctx context.Context, e *lab.Env, was state.Cluster) error {
 	if err != nil {
 		return err
 	}
-	alarm := verifyNoAlarm(ctx, e, u.node)
+	alarm := withLeader(verifyNoAlarm)(ctx, e)
 	if !u.IsCrowded() {
 		return alarm
 	}
 	writes := "so etcd will soon refuse writes"
 	if errors.As(alarm, new(*lab.Failure)) {
 		writes = "and etcd still refuses writes"
+	}
+	if u.isLearner {
+		return lab.Failf("too little room is left: %s, %s.\n%s stays that large: %s", u, writes, u.node.Name, plan.LearnerRefusesDefrag)
 	}
 	lines := []any{fmt.Sprintf("too little room is left: %s, %s.", u, writes)}
 	if u.Used*100/u.Quota < survey.CrowdedPercent {
@@ -70,7 +76,7 @@ func checkHeadroom(ctx context.Context, e *lab.Env, was state.Cluster) error {
 // finds that out on a copy of the database, on this machine.
 func (f *FreeSpace) CheckLiveKeys(ctx context.Context, e *lab.Env) (err error) {
 	u, err := findFullest(ctx, e, f.Decided.Was)
-	if err != nil || u.Used*100/max(1, u.Quota) < survey.CrowdedPercent {
+	if err != nil || u.isLearner || u.Used*100/max(1, u.Quota) < survey.CrowdedPercent { // A learner sends no snapshot.
 		return err
 	}
 	ctx, stop := e.ShowProgress(ctx, u.node.Name, "measure the keys without their history")

@@ -15,6 +15,8 @@ import (
 type MemberOrder struct {
 	Was   state.Cluster
 	Order []string // nodes, the leader last
+	// Omissions are only those of a defragmentation.
+	Omissions Omissions `json:",omitempty"`
 }
 
 // Order plans work on those of the named members that answer.
@@ -61,53 +63,29 @@ func (p *Planner) Unsuspend(named []string) (d MemberOrder, err error) {
 	return d, nil
 }
 
-// Defragment leaves out members that would gain less than gain. Without force, it also leaves out those that the quorum needs.
-func (p *Planner) Defragment(named []string, gain lab.Bytes, force bool) (MemberOrder, error) {
-	d, err := p.Order(named)
-	if err := cmp.Or(err, p.Require(survey.Room, p.Records.Named(d.Order...)...)); err != nil {
-		return d, err
-	}
-	meanwhile := d.Was.Members.Forecast()
-	meanwhile.Up--
-
-	var order []string
-	for _, name := range d.Order {
-		space := p.Records.Find(name).Space
-		switch free := lab.Bytes(space.Size - space.Used); {
-		case free < gain:
-			p.note(name, "skipped: only %s of %s are free", free.Rounded(), lab.Bytes(space.Size).Rounded())
-		case !force && !meanwhile.Quorate():
-			p.note(name, "skipped: the cluster would lose quorum while it is defragmented (%s)", meanwhile)
-		default:
-			order = append(order, name)
-		}
-	}
-	if len(order) == 0 {
-		p.note("", "no member needs defragmentation: nothing to do")
-	}
-	return MemberOrder{Was: d.Was, Order: order}, nil
-}
-
 // FreeSpace is what is decided about freeing space.
 type FreeSpace struct {
-	Was      state.Cluster
-	Revision int64    // the history below it is compacted; 0 if there is nothing to do
-	Order    []string // nodes, the leader last
+	Was       state.Cluster
+	Revision  int64     // the history below it is compacted; 0 if there is nothing to do
+	Order     []string  // nodes, the leader last
+	Omissions Omissions `json:",omitempty"`
 }
 
-// FreeSpace plans the end of a NOSPACE alarm, or of one that is about to come.
-func (p *Planner) FreeSpace() (FreeSpace, error) {
-	was, err := p.Membership(ToMaintain)
+// FreeSpace plans the end of a NOSPACE alarm. Unless onlyOnAlarm is set, it also prevents one that is about to come.
+func (p *Planner) FreeSpace(onlyOnAlarm bool) (FreeSpace, error) {
+	was, err := p.MembershipForCare()
 	if err != nil {
 		return FreeSpace{}, err
 	}
-	if err := p.Require(survey.Alarms); err != nil {
+	if err := p.refuseOtherAlarms(); err != nil {
 		return FreeSpace{}, err
 	}
-	if len(p.listAlarms("NOSPACE")) < len(p.Alarms) {
-		return FreeSpace{}, lab.Failf("the cluster has an alarm other than NOSPACE: %s", join(p.Alarms))
+	hasAlarm := len(p.Alarms) > 0
+	if !hasAlarm && onlyOnAlarm {
+		p.note("", "the cluster has no NOSPACE alarm: nothing to do")
+		return FreeSpace{}, nil
 	}
-	if len(p.Alarms) == 0 {
+	if !hasAlarm {
 		fullest, err := p.FindFullest(p.Records.Named(was.Members.Up()...))
 		if err != nil {
 			return FreeSpace{}, err
@@ -119,11 +97,9 @@ func (p *Planner) FreeSpace() (FreeSpace, error) {
 		p.note("", "the cluster has no alarm, but %s", fullest.Space.Describe(fullest.Name))
 	}
 
-	// With an alarm the cluster refuses writes already, so a pause of a member costs little. A
-	// single member can't be defragmented without a pause.
-	force := len(p.Alarms) > 0 || len(was.Members) == 1
-	defragmented, err := p.Defragment(was.Members.Names(), 0, force)
-	d := FreeSpace{Was: was, Order: defragmented.Order}
+	// With an alarm the cluster refuses writes already, so a pause of a member costs little.
+	defragmented, err := p.Defragment(DefragRequest{Members: was.Members.Voters().Names(), Force: hasAlarm})
+	d := FreeSpace{Was: was, Order: defragmented.Order, Omissions: defragmented.Omissions}
 	for _, r := range p.Records.Named(was.Members.Names()...) {
 		d.Revision = max(d.Revision, r.Answer.Status.Revision)
 	}

@@ -108,7 +108,7 @@ func TestMemberOperationsNeedAnOrderlyCluster(t *testing.T) {
 	check("a split brain", c.show(c.Membership(plan.ToStart)), "fail: split brain")
 
 	c = newRuleCluster("up, current, current")
-	for _, result := range []string{c.show(c.Unsuspend(nil)), c.show(c.Defragment(nil, 0, true)), c.show(c.FreeSpace()),
+	for _, result := range []string{c.show(c.Unsuspend(nil)), c.show(c.Defragment(plan.DefragRequest{})), c.show(c.FreeSpace(false)),
 		c.show(c.Replace("m2", "m2", true)), c.show(c.Grow(4, nil)), c.show(c.Shrink(1, nil, true)), c.show(c.Repair(nil, true))} {
 		check("no quorum", result, "fail: the cluster has no quorum")
 	}
@@ -122,20 +122,20 @@ func TestMaintenanceKeepsTheQuorum(t *testing.T) {
 	c.m2.Space = survey.Space{Size: 80, Used: 71, Quota: 100}
 	check("the leader comes last", c.show(c.Order(all[:2])), "Order:[m2 m1]")
 	check("only members", c.show(c.Order([]string{"m9"})), "fail: m9 is not a member")
-	check("only where it gains enough", c.show(c.Defragment(all, 10, false)), "Order:[m1]")
-	check("enough room", c.show(c.FreeSpace()), "nothing to do", "!Revision")
+	check("only where it gains enough", c.show(c.Defragment(plan.DefragRequest{Members: all, Gain: 10})), "Order:[m1]")
+	check("enough room", c.show(c.FreeSpace(false)), "nothing to do", "!Revision")
 	c.m1.Space.NoQuota = "no metrics"
-	check("unknown room", c.show(c.FreeSpace()), "error:")
+	check("unknown room", c.show(c.FreeSpace(false)), "error:")
 	c = newRuleCluster("up")
 	c.m1.Space = survey.Space{Size: 90, Quota: 100}
-	check("a single member must pause", c.show(c.FreeSpace()), "Revision:4 Order:[m1]")
+	check("a single member must pause", c.show(c.FreeSpace(false)), "Revision:4 Order:[m1]")
 	c = newRuleCluster("up, up, current")
 	c.m1.Space = survey.Space{Size: 90, Quota: 100}
-	check("a bare quorum must not", c.show(c.FreeSpace()), "!Order", "would lose quorum")
+	check("a bare quorum must not", c.show(c.FreeSpace(false)), "!Order", "would lose quorum")
 	c.Alarms = []string{"NOSPACE of a"}
-	check("unless it refuses writes anyway", c.show(c.FreeSpace()), "Order:[m2 m1]")
+	check("unless it refuses writes anyway", c.show(c.FreeSpace(false)), "Order:[m2 m1]")
 	c.Alarms = append(c.Alarms, "CORRUPT of a")
-	check("corrupt data is not compacted", c.show(c.FreeSpace()), "fail:")
+	check("corrupt data is not compacted", c.show(c.FreeSpace(false)), "fail:")
 	check("stopped members are started", c.show(c.Unsuspend(all)), "Order:[m3]")
 	c = newRuleCluster("up, up, none")
 	check("not without data", c.show(c.Unsuspend(all)), "fail: m3 has lost its data")

@@ -83,7 +83,7 @@ func WaitForMembers(ctx context.Context, e *lab.Env, r MemberList) error {
 // VerifyEqualData verifies that all members have the same data. It ignores members that were
 // down when the operation was planned.
 func VerifyEqualData(ctx context.Context, e *lab.Env, r MemberList) error {
-	up, err := control.FindNodes(e.Cluster, r.Up())
+	up, err := control.FindNodes(e.Cluster, r.Voters().Up()) // Learners tell no hash.
 	if err != nil {
 		return err
 	}

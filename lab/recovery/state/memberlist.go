@@ -43,6 +43,11 @@ func (r MemberList) Up() []string {
 	return slices.DeleteFunc(slices.Clone(r), func(x Member) bool { return x.Down }).Names()
 }
 
+// Voters returns the list without its learners.
+func (r MemberList) Voters() MemberList {
+	return slices.DeleteFunc(slices.Clone(r), func(x Member) bool { return x.Learner })
+}
+
 // WithMember returns the list with a member added, or replaced if the name is in it.
 func (r MemberList) WithMember(x Member) MemberList {
 	out := slices.Clone(r)

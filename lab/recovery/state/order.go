@@ -2,10 +2,10 @@ package state
 
 import "slices"
 
-// FindHeir finds a member that answers and stays if others leave, if possible the leader.
+// FindHeir finds a voting member that answers and stays if others leave, if possible the leader.
 func (s Cluster) FindHeir(leave ...string) string {
 	heir := ""
-	for _, x := range s.Members {
+	for _, x := range s.Members.Voters() {
 		if !x.Down && !slices.Contains(leave, x.Name) && (heir == "" || x.Name == s.Leader) {
 			heir = x.Name
 		}

@@ -11,7 +11,6 @@ import (
 	"github.com/etcdrill/etcdrill/lab/base/pki"
 	"github.com/etcdrill/etcdrill/lab/cluster/inspect/survey"
 	"github.com/etcdrill/etcdrill/lab/cluster/operation"
-	"github.com/etcdrill/etcdrill/lab/recovery/internal/control"
 	"github.com/etcdrill/etcdrill/lab/recovery/internal/decide"
 	"github.com/etcdrill/etcdrill/lab/recovery/members"
 	"github.com/etcdrill/etcdrill/lab/recovery/plan"
@@ -40,7 +39,10 @@ type RotatePlan struct {
 }
 
 func (r *Rotate) Decide(ctx context.Context, e *lab.Env, reader *survey.Reader) error {
-	if err := control.RequireOwnMembers(e); err != nil {
+	if e.Spec.IsAdopted() && e.TLS == nil {
+		return lab.Failf("the cluster's clients use no TLS, so there are no certificates to rotate")
+	}
+	if err := refuseForeign(e); err != nil {
 		return err
 	}
 	was, err := decide.Membership(ctx, reader, plan.ToRestart)

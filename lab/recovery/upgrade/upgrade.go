@@ -95,7 +95,7 @@ func (u *Upgrade) Decide(ctx context.Context, e *lab.Env, reader *survey.Reader)
 		return err
 	}
 	var o obstacles
-	u.refusal = control.RequireOwnMembers(e)
+	u.refusal = refuseForeign(e)
 	d.Was, err = decide.Membership(ctx, reader, plan.ToRestart)
 	o.addError("", err)
 	whole := err == nil || len(d.Was.Members) == len(list.Members) // an alarm is no reason not to look
@@ -103,6 +103,10 @@ func (u *Upgrade) Decide(ctx context.Context, e *lab.Env, reader *survey.Reader)
 	releases, err := u.checkReleases(ctx, reader, &o, d.To)
 	if err != nil {
 		return err
+	}
+	if e.Spec.IsEndpointsOnly() {
+		o.checkAsClient(ctx, e, releases, d.To)
+		return o.err()
 	}
 	members := reader.Records.Where(func(r *survey.Record) bool { return releases[r.Name] != "" })
 	if err := readForRelease(ctx, reader, members, d.To); err != nil {
@@ -118,7 +122,7 @@ func (u *Upgrade) Decide(ctx context.Context, e *lab.Env, reader *survey.Reader)
 		if whole && !d.Was.Members.Matches(l) {
 			o.addError(m.Name, &lab.Failure{What: "its member list", Want: d.Was.Members.String(), Got: state.DescribeMembership(l)})
 		}
-		if renamed := o.checkRelease(ctx, m, r, d.To); len(renamed) > 0 {
+		if renamed := o.checkRelease(ctx, e, m, r, d.To); len(renamed) > 0 {
 			d.noteRenamed(m.Name, renamed)
 		}
 		if u.refusal == nil && o.hasOtherProgram(ctx, e, m, d.Tools[0].SHA256) {
@@ -185,7 +189,7 @@ func (u *Upgrade) checkReleases(ctx context.Context, reader *survey.Reader, o *o
 		return nil, nil
 	}
 	for _, m := range e.Nodes {
-		if _, ok := releases[m.Name]; !ok {
+		if _, ok := releases[m.Name]; !ok || e.Spec.IsEndpointsOnly() {
 			continue
 		}
 		v, err := etcd.VersionsOf(ctx, e.Cluster, m)
@@ -237,11 +241,15 @@ func findDir(ctx context.Context, e *lab.Env, to string) (string, error) {
 	if number == version.Version {
 		return "", nil
 	}
-	out, err := e.Run(ctx, e.Nodes[0].Host, lab.Cmd{Dir: "/", Argv: []string{"uname", "-sm"}})
-	if err != nil {
-		return "", err
+	options := release.Options{Say: func(what string) { e.Note("", "%s", what) }}
+	if !e.Spec.IsEndpointsOnly() { // Otherwise only a copy on this machine will run it.
+		out, err := e.Run(ctx, e.Nodes[0].Host, lab.Cmd{Dir: "/", Argv: []string{"uname", "-sm"}})
+		if err != nil {
+			return "", err
+		}
+		options.Platform = lab.ParsePlatform(string(out.Stdout))
 	}
-	return release.Find(ctx, number, release.Options{Platform: lab.ParsePlatform(string(out.Stdout)), Say: func(what string) { e.Note("", "%s", what) }})
+	return release.Find(ctx, number, options)
 }
 
 // readRelease reads the release of the new etcd.

@@ -100,14 +100,14 @@ func checkRead(r *survey.Record) error {
 
 // checkRelease finds what keeps a member from running another release, in its data and its
 // settings. It returns its settings that get another key.
-func (o *obstacles) checkRelease(ctx context.Context, m *lab.Node, r *survey.Record, will string) []string {
+func (o *obstacles) checkRelease(ctx context.Context, e *lab.Env, m *lab.Node, r *survey.Record, will string) []string {
 	from, ferr := versions.Parse(r.Answer.Status.Version)
 	to, terr := versions.Parse(will)
 	if err := errors.Join(ferr, terr); err != nil {
 		o.addError(m.Name, err)
 		return nil
 	}
-	renamed := o.checkSettings(m, r.Config, from[1], to[1])
+	renamed := o.checkSettings(m, r.Config, from[1], to[1], newLocator(ctx, e, m))
 	if to[1] != from[1]+1 {
 		return renamed
 	}
@@ -130,7 +130,7 @@ func (o *obstacles) checkRelease(ctx context.Context, m *lab.Node, r *survey.Rec
 }
 
 // checkSettings finds settings that another minor release doesn't have.
-func (o *obstacles) checkSettings(m *lab.Node, s settings.Settings, from, minor int) (renamed []string) {
+func (o *obstacles) checkSettings(m *lab.Node, s settings.Settings, from, minor int, locate locator) (renamed []string) {
 	canRewrite := !m.IsFound()
 	if !canRewrite {
 		s = settings.Found(m)
@@ -142,10 +142,7 @@ func (o *obstacles) checkSettings(m *lab.Node, s settings.Settings, from, minor 
 		switch {
 		case !canRewrite && isIgnoredToday:
 		case !canRewrite:
-			remedy := "Remove it"
-			if c.Now != "" {
-				remedy = "Use " + settings.DescribeKey(settings.FlagOf(c.Now))
-			}
+			remedy := describeRemedy(c, locate(c.Key))
 			o.add(m.Name, "etcd 3.%d has no setting %s. It won't start with that flag, and ignores it in a file or an environment variable. %s", minor, settings.DescribeKey(settings.FlagOf(c.Key)), remedy)
 		case c.Now != "":
 			renamed = append(renamed, c.String())
@@ -159,6 +156,18 @@ func (o *obstacles) checkSettings(m *lab.Node, s settings.Settings, from, minor 
 		}
 	}
 	return renamed
+}
+
+// describeRemedy tells the owner what to do about a setting. place says where it is given, and may be empty.
+func describeRemedy(c settings.KeyChange, place string) string {
+	if c.Now == "" {
+		return "Remove " + cmp.Or(place, "it")
+	}
+	remedy := "Use " + settings.DescribeKey(settings.FlagOf(c.Now))
+	if place != "" {
+		remedy += " instead of " + place
+	}
+	return remedy
 }
 
 // checkV2 finds what is left of the API v2 (FE67).

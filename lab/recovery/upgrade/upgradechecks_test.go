@@ -3,6 +3,7 @@ package upgrade
 import (
 	"errors"
 	"slices"
+	"strings"
 	"testing"
 
 	"github.com/etcdrill/etcdrill/lab"
@@ -74,7 +75,7 @@ func TestSettingsOfOthers(t *testing.T) {
 			"  m1: etcd 3.7 has no setting experimental-watch-progress-notify-interval. It won't start with that flag, and ignores it in a file or an environment variable. Use watch-progress-notify-interval",
 	} {
 		var o obstacles
-		o.checkSettings(m, nil, minor-1, minor)
+		o.checkSettings(m, nil, minor-1, minor, locateNowhere)
 		text := ""
 		if err := o.err(); err != nil {
 			text = err.Error()
@@ -85,6 +86,17 @@ func TestSettingsOfOthers(t *testing.T) {
 	}
 }
 
+func locateNowhere(string) string { return "" }
+
+func TestABlockingSettingIsNamedWithItsFile(t *testing.T) {
+	m := &lab.Node{Name: "m1", Etcd: lab.Etcd{Started: map[string]string{"enable-v2": "true"}}}
+	var o obstacles
+	o.checkSettings(m, nil, 5, 6, func(key string) string { return key + " in /etc/etcd.yaml" })
+	if err := o.err(); err == nil || !strings.HasSuffix(err.Error(), "Remove enable-v2 in /etc/etcd.yaml") {
+		t.Errorf("got %v", err)
+	}
+}
+
 func TestASettingThatEtcdAlreadyIgnoresBlocksNoUpgrade(t *testing.T) {
 	m := &lab.Node{Name: "m1", Etcd: lab.Etcd{Started: map[string]string{"name": "cp1", "proxy": "off"}}}
 	for _, c := range []struct {
@@ -92,7 +104,7 @@ func TestASettingThatEtcdAlreadyIgnoresBlocksNoUpgrade(t *testing.T) {
 		isBlocked bool
 	}{{from: 5, to: 6, isBlocked: true}, {from: 6, to: 6}, {from: 6, to: 7}} {
 		var o obstacles
-		o.checkSettings(m, nil, c.from, c.to)
+		o.checkSettings(m, nil, c.from, c.to, locateNowhere)
 		if err := o.err(); (err != nil) != c.isBlocked {
 			t.Errorf("3.%d to 3.%d: %v", c.from, c.to, err)
 		}

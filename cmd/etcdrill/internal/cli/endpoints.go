@@ -75,7 +75,8 @@ func (a *App) Endpoints(ctx context.Context) (*endpoint.Cluster, error) {
 			return nil, exit.Usagef("--endpoints can't be combined with --%s: give one of them", other)
 		}
 	}
-	namesLab := f.NArg() > 0 && f.Lookup("store") == nil // beside a store, arguments are snapshots or objects
+	takesOtherArguments := f.Lookup("store") != nil || f.Lookup("member") != nil
+	namesLab := f.NArg() > 0 && !takesOtherArguments
 	if namesLab || a.Opened != nil {
 		return nil, exit.Usagef("--endpoints can't be combined with a lab. Several endpoints are separated by commas")
 	}
@@ -136,16 +137,24 @@ func (a *App) readAccess() (lab.Adopt, error) {
 
 // openEndpoints makes a target of the cluster of --endpoints.
 func (a *App) openEndpoints(ctx context.Context, c *endpoint.Cluster) (Target, error) {
-	if err := c.CheckAccess(ctx); err != nil {
-		return nil, Judged(CommandName(a.Command), err)
+	if err := a.identifyEndpoints(ctx, c); err != nil {
+		return nil, err
 	}
 	for _, problem := range c.ListProblems() {
 		a.Say("%s", problem)
 	}
-	if err := existing.IdentifyEndpoints(ctx, a.Options().Root, c); err != nil {
-		return nil, (&exit.Error{Code: exit.Trouble, Text: err.Error(), Err: err}).Advise("export ETCDRILL_HOME=DIRECTORY")
-	}
 	return openCluster{c.Cluster}, nil
+}
+
+// identifyEndpoints finds the directory of a cluster whose keys can be read.
+func (a *App) identifyEndpoints(ctx context.Context, c *endpoint.Cluster) error {
+	if err := c.CheckAccess(ctx); err != nil {
+		return Judged(CommandName(a.Command), err)
+	}
+	if err := existing.IdentifyEndpoints(ctx, a.Options().Root, c); err != nil {
+		return (&exit.Error{Code: exit.Trouble, Text: err.Error(), Err: err}).Advise("export ETCDRILL_HOME=DIRECTORY")
+	}
+	return nil
 }
 
 // refuseWayIn explains why a command lacks a flag by which others reach an existing cluster. It returns nil for other errors.
@@ -166,8 +175,11 @@ func refuseWayIn(c *cobra.Command, err error) *exit.Error {
 		return exit.Usagef("%s works only on labs, so it has no --%s", CommandName(c), name).
 			Advise("`etcdrill help hosts` is about your own cluster")
 	case name == "endpoints":
-		return exit.Usagef("%s needs the hosts, which --endpoints doesn't reach", CommandName(c)).
-			Advise("name them with --inventory FILE, or --statefulset NAMESPACE/NAME")
+		ways := "--inventory FILE"
+		if c.Flags().Lookup(statefulSetFlag) != nil {
+			ways += ", or --statefulset NAMESPACE/NAME"
+		}
+		return exit.Usagef("%s needs the hosts, which --endpoints doesn't reach", CommandName(c)).Advise("name them with %s", ways)
 	}
 	return exit.Usagef("%s doesn't log in to etcd, so it has no --%s", CommandName(c), name).Advise("leave it out")
 }

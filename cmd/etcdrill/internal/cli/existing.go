@@ -154,7 +154,7 @@ func (a *App) openSite(ctx context.Context, access lab.Adopt) (existing.Opened, 
 // findNeedForHosts names the part of the command line that doesn't work through a platform. It is empty if there is none.
 func (a *App) findNeedForHosts() string {
 	switch {
-	case a.Command.Flags().Lookup(statefulSetFlag) == nil:
+	case a.Command.Flags().Lookup(statefulSetFlag) == nil, a.Command.Annotations[onlyRehearses] != "":
 		return CommandName(a.Command)
 	case a.hasTyped("rehearse"):
 		return "--rehearse"

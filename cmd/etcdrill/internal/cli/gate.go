@@ -24,6 +24,8 @@ type Request struct {
 	Bare bool
 	// DryRun prints the plan and the command that confirms it, and changes nothing.
 	DryRun bool
+	// Unattended says that the command line is the consent, as for cron. It is only for changes that give up no write.
+	Unattended bool
 	// Show prints a plan before it is confirmed. If it is nil, the plan's own text is printed.
 	Show func()
 	// OnLab asks for consent on a lab. If it is nil, nothing is asked there.
@@ -122,6 +124,10 @@ func (p *passage) printPlan(ctx context.Context) error {
 // chooseConsent returns nil if nobody is asked.
 func (p *passage) chooseConsent(spec lab.Spec) func(gate.Plan) error {
 	switch {
+	case p.Unattended && spec.IsDirect():
+		return func(gate.Plan) error { return nil }
+	case p.Unattended:
+		return nil
 	case spec.IsDirect():
 		return p.askForCode
 	case spec.IsReadOnly():
@@ -199,6 +205,9 @@ func (p *passage) newEnv(session *engine.Session) *lab.Env {
 }
 
 func (p *passage) show(plan gate.Plan) {
+	if p.Unattended && p.Quiet {
+		return
+	}
 	if title := p.target.Bare().Spec.Target().Direct.Title; title != "" {
 		_, _ = fmt.Fprintln(p.Err, "On", title+":")
 	}

@@ -72,11 +72,15 @@ func (a *App) CheckStatefulSetFlags() error {
 			return exit.Usagef("--%s: expected with --statefulset NAMESPACE/NAME", name)
 		}
 	}
-	for _, name := range []string{"lab", "cluster", "inventory", "endpoints", "driver", "unit", "fetch", "rehearse", "on",
+	for _, name := range []string{"lab", "cluster", "inventory", "endpoints", "driver", "unit", "fetch", "on",
 		"adopt", "adopt-hosts", "adopt-unit"} {
 		if a.hasTyped(name) && a.NamesStatefulSet() {
 			return exit.Usagef("--statefulset can't be combined with --%s: give one of them", name)
 		}
+	}
+	worksAsClient := a.Command.Flags().Lookup("endpoints") != nil
+	if a.NamesStatefulSet() && a.hasTyped("rehearse") && !worksAsClient {
+		return exit.Usagef("--statefulset can't be combined with --rehearse: give one of them")
 	}
 	if a.NamesStatefulSet() && a.Opened != nil {
 		return exit.Usagef("--statefulset can't be combined with a lab")

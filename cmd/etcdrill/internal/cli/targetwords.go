@@ -60,11 +60,25 @@ func (a *App) AimAtLab(advice lab.Advice, labName string) lab.Advice {
 	}
 	if advised.Annotations[worksDirectly] != "" {
 		advice = advice.With(a.listTargetFlags(advised, advice.Argv)...)
+		advice.Argv = replaceLackingWay(advised, advice.Argv)
 	}
 	if labName == "" || advised.Flag("lab") == nil || hasAnyFlag(advice.Argv, "inventory", "endpoints") {
 		return advice
 	}
 	return advice.With("--lab", labName)
+}
+
+// replaceLackingWay asks for an inventory if an advised command doesn't take the flag by which the running one has reached the cluster.
+// Without any such flag, it would work on a lab.
+func replaceLackingWay(advised *cobra.Command, words []string) []string {
+	lacks := func(flag string) bool { return hasAnyFlag(words, flag) && advised.Flags().Lookup(flag) == nil }
+	if !lacks("endpoints") && !lacks(statefulSetFlag) {
+		return words
+	}
+	for _, flag := range []string{"endpoints", statefulSetFlag, "context", "kubeconfig", toolImageFlag, "cacert", "cert", "key"} {
+		words = WithoutFlag(words, "--"+flag)
+	}
+	return append(words, "--inventory", "FILE")
 }
 
 // AimAll is AimAtLab for each line.

@@ -76,14 +76,16 @@ func (a commands) sayStore(e *lab.Env, store string) {
 // stored are the commands for what is in a store, the same ones for snapshots and
 // for backups.
 func (a commands) stored(kind backup.Kind) []*cobra.Command {
+	prune := cli.AllowContainers(a.storedPrune(kind))
 	all := []*cobra.Command{cli.AllowContainers(a.storedList(kind)), a.storedShow(kind), a.storedExport(kind), a.storedImport(kind),
-		a.storedDelete(kind), cli.AllowContainers(a.storedPrune(kind))}
+		a.storedDelete(kind), prune}
 	for _, cmd := range all {
 		cli.AllowExisting(cmd, false, false)
 	}
 	diff := cli.AllowExisting(cli.AllowContainers(a.storedDiff(kind)), true, false)
 	if kind == backup.OfData {
 		cli.AllowEndpoints(all[0])
+		cli.AllowEndpoints(prune)
 		cli.AllowEndpoints(diff)
 	}
 	return append(all, diff)

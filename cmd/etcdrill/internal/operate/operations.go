@@ -54,6 +54,10 @@ func (a commands) member() *cobra.Command {
 		Args: cobra.NoArgs, RunE: func(c *cobra.Command, _ []string) error { return c.Help() }}
 }
 
+const onlyLabsHelp = `It changes only labs. For your own cluster, use the tool that set it up. To try it
+first, --rehearse runs it on a copy of any cluster: name that with --inventory,
+--endpoints or --statefulset.`
+
 // operate makes the command of an operation.
 func (a commands) operate(k operation.Kind) *cobra.Command {
 	cmd := &cobra.Command{Use: strings.TrimPrefix(k.Name, k.Group+"-"), Short: k.Doc, Args: cobra.NoArgs}
@@ -90,7 +94,16 @@ func (a commands) operate(k operation.Kind) *cobra.Command {
 	if k.InContainers {
 		cli.AllowContainers(cmd)
 	}
-	cmd.RunE = func(cmd *cobra.Command, args []string) error {
+	if k.OnlyLabs {
+		cmd.Long = k.Doc + ".\n\n" + onlyLabsHelp
+		cli.AllowCopyOfAnyCluster(cmd)
+	}
+	var how routine
+	routineOp, isRoutine := op.(operation.Routine)
+	if isRoutine {
+		how.addFlags(cmd, routineOp)
+	}
+	cmd.RunE = func(cmd *cobra.Command, args []string) (err error) {
 		if plain != nil && plain.ResetPassword && plain.PasswordFile == "" {
 			forget, err := a.askNewPassword(plain)
 			if err != nil {
@@ -110,6 +123,15 @@ func (a commands) operate(k operation.Kind) *cobra.Command {
 			return a.restoreOnEmpty(cmd, k, restore, &empty, dry, rehearse)
 		}
 		a.nameSpares(op)
+		how.noBackup = noBackup
+		if err := how.restrain(cmd, op); err != nil {
+			return err
+		}
+		if isRoutine || k.OnlyLabs {
+			if how.asClient, err = a.AddressMembers(cmd.Context(), *labName); err != nil {
+				return err
+			}
+		}
 		if rehearse {
 			return a.rehearseOperation(cmd.Context(), *labName, k, op, breakQuorum)
 		}
@@ -119,6 +141,9 @@ func (a commands) operate(k operation.Kind) *cobra.Command {
 		change := newChange(k, op)
 		change.BreakQuorum = breakQuorum
 		request := a.newRequest(*labName, k, change, noBackup)
+		if isRoutine {
+			return a.performRoutine(cmd.Context(), how, request, change)
+		}
 		if restore != nil && !force {
 			request.OnLab = a.askBeforeLoss
 		}

@@ -11,6 +11,7 @@ import (
 	"github.com/etcdrill/etcdrill/lab/cluster/operation"
 	"github.com/etcdrill/etcdrill/lab/recovery/readdress"
 	"github.com/etcdrill/etcdrill/lab/recovery/restore"
+	"github.com/etcdrill/etcdrill/lab/recovery/upgrade"
 	"github.com/etcdrill/etcdrill/lab/rehearsal"
 )
 
@@ -45,7 +46,8 @@ func (a commands) rehearseOperation(ctx context.Context, name string, k operatio
 		}
 		return cli.Judged(k.Name+" was not rehearsed", err)
 	}
-	c, err := a.CopyLabIf(ctx, name, drv, rehearsal.Options{Down: moves}, check)
+	_, upgrades := op.(*upgrade.Upgrade)
+	c, err := a.CopyLabIf(ctx, name, drv, rehearsal.Options{Down: moves, NeedsSameEtcd: upgrades}, check)
 	if err != nil {
 		return err
 	}

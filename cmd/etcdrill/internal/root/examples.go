@@ -157,8 +157,10 @@ etcdrill member replace etcd2 --with etcd4 --inventory hosts.yaml`,
 	"member unsuspend":       `etcdrill member unsuspend`,
 	"member run-by":          `etcdrill member run-by systemd`,
 	"member rolling-restart": `etcdrill member rolling-restart`,
-	"member defrag-all":      `etcdrill member defrag-all`,
-	"member free-space":      `etcdrill member free-space`,
+	"member defrag-all": `etcdrill member defrag-all
+etcdrill member defrag-all --endpoints 10.0.0.11:2379 --yes`,
+	"member free-space": `etcdrill member free-space
+etcdrill member free-space --statefulset shop/etcd --yes`,
 	"recover": `etcdrill recover root@etcd1 root@etcd2 root@etcd3
 etcdrill recover --inventory hosts.yaml --dry-run
 etcdrill recover etcd1 etcd2 etcd3 --snapshot /var/backups/etcd.db

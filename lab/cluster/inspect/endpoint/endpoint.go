@@ -88,7 +88,7 @@ func Open(ctx context.Context, endpoints []string, access lab.Adopt, o Options) 
 	typed := make([]*survey.Record, len(urls))
 	lists := make([]etcd.Membership, len(urls))
 	_ = lab.Each(urls, func(i int, url string) error {
-		typed[i], lists[i] = ask(ctx, c.Cluster, url)
+		typed[i], lists[i] = askForList(ctx, c.Cluster, url)
 		return nil
 	})
 	if err := c.chooseList(typed, lists); err != nil {
@@ -205,6 +205,21 @@ func (c *Cluster) IsOutOfReach(a survey.Answer) bool {
 
 func ask(ctx context.Context, c *lab.Cluster, url string) (*survey.Record, etcd.Membership) {
 	return survey.AskClientPort(ctx, c, newNode(c, address.HostPort(url), url), askLimit)
+}
+
+// askForList asks again if a load balancer may have chosen a learner, which tells no member list, or a member that is down.
+func askForList(ctx context.Context, c *lab.Cluster, url string) (record *survey.Record, list etcd.Membership) {
+	const tries = 5
+	for range tries {
+		record, list = ask(ctx, c, url)
+		answer := record.Answer
+		isLearner := answer.Status.Role == "learner"
+		isBroken := answer.Refusal == etcd.OtherReason || answer.Refusal == etcd.NeedsClient
+		if !isLearner && !isBroken || etcd.IsWrongPassword(errors.New(answer.Why)) {
+			break
+		}
+	}
+	return record, list
 }
 
 // ReadChain returns the certificates of the server that gave an answer, its own first, also if they have expired.

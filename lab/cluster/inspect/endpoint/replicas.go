@@ -27,6 +27,8 @@ type Replica struct {
 	// MemoryLimit is in bytes, or 0 if it has none.
 	MemoryLimit int64         `json:"-"`
 	Record      survey.Record `json:"-"`
+	// Settings are those of its container, as far as they are known.
+	Settings map[string]string `json:"-"`
 
 	node   *lab.Node
 	client *lab.Cluster // with a token of its own, because the others may be in another cluster

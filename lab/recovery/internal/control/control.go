@@ -187,16 +187,6 @@ func VerifyPortClosed(ctx context.Context, m *lab.Node, what, url string) error 
 	})
 }
 
-// RequireOwnMembers refuses members whose programs and certificates were there before the lab.
-func RequireOwnMembers(e *lab.Env) error {
-	for _, m := range e.Nodes {
-		if m.IsFound() {
-			return lab.Failf("etcd on %s was not set up by etcdrill. Use the tool that set it up, such as kubeadm", m.Name)
-		}
-	}
-	return nil
-}
-
 // CheckFreeSpace refuses a host with fewer free bytes for a path.
 func CheckFreeSpace(ctx context.Context, m *lab.Node, at string, need int64) error {
 	have, _, err := etcd.FreeSpace(ctx, m.Host, at)
