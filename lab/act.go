@@ -71,6 +71,7 @@ const (
 	ObjectBoot         Object = "boot"        // Args: a unit that is disabled
 	ObjectBootTarget   Object = "boot target" // Args: a unit that names no target, so that it can't be enabled
 	ObjectDropIn       Object = "drop-in"     // Args: one of an earlier etcdrill, and the file with its settings
+	ObjectEqualData    Object = "equal data"  // of all members, which a step has just compared
 	ObjectProduct      Object = "product"     // that has set up the host
 	ObjectProcess      Object = "process"     // that a signal has stopped
 	ObjectClock        Object = "clock"       // of the host
@@ -80,6 +81,15 @@ const (
 
 // NewAct returns an act on members.
 func NewAct(verb Verb, members ...string) Act { return Act{Verb: verb, Members: members} }
+
+// ActOn returns an act on the members of nodes.
+func ActOn(verb Verb, nodes ...*Node) Act {
+	act := Act{Verb: verb}
+	for _, m := range nodes {
+		act.Members = append(act.Members, m.Name)
+	}
+	return act
+}
 
 // Host is where the commands of the act run. It is empty for the whole cluster.
 func (a Act) Host() string { return cmp.Or(a.Through, cmp.Or(a.Members...)) }

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/etcdrill/etcdrill/lab"
+	"github.com/etcdrill/etcdrill/lab/cluster/inspect/survey"
 	"github.com/etcdrill/etcdrill/lab/cluster/operation"
 	"github.com/etcdrill/etcdrill/lab/etcd"
 	"github.com/etcdrill/etcdrill/lab/recovery/members"
@@ -36,6 +37,21 @@ func standing(down string, names ...string) state.Cluster {
 		s.Members = append(s.Members, state.Member{Name: n, ID: strings.Repeat("a", i+1), Down: n == down})
 	}
 	return s
+}
+
+// foresee checks the steps of an operation against the survey from which its Decided.Was could be.
+func foresee(op operation.Operation, steps []operation.Step) error {
+	was := reflect.ValueOf(op).Elem().FieldByName("Decided").FieldByName("Was").Interface().(state.Cluster)
+	s := &survey.Cluster{}
+	for i, node := range bare(6).Nodes {
+		r := &survey.Record{Name: node.Name}
+		s.Records = append(s.Records, r)
+		if m, isMember := was.Members.Find(node.Name); isMember {
+			r.Answer.Status.Up = !m.Down
+			s.List.Members = append(s.List.Members, etcd.Listed{ID: uint64(i + 1), Node: node})
+		}
+	}
+	return operation.Foresee(s, steps, false)
 }
 
 // StepNames is also for the tests of package recovery_test.
@@ -118,10 +134,8 @@ func TestPlans(t *testing.T) {
 		if got := strings.Join(StepNames(steps), ", "); got != c.want {
 			t.Errorf("%s:\n got %s\nwant %s", what, got, c.want)
 		}
-		for _, s := range steps {
-			if s.Forecast == nil || !s.Forecast.Quorate() {
-				t.Errorf("%s: %s: forecast %v", what, s.Name, s.Forecast)
-			}
+		if err := foresee(c.op, steps); err != nil {
+			t.Errorf("%s: %s", what, err)
 		}
 	}
 }
@@ -171,9 +185,9 @@ func TestForeseen(t *testing.T) {
 	if _, err := (&members.Grow{Decided: toSix}).Steps(bare(6)); err != nil {
 		t.Errorf("five can spare one: %s", err)
 	}
-	steps, err := (&members.RollingRestart{Decided: plan.MemberOrder{Was: standing("", "m1", "m2"), Order: []string{"m2"}}}).Steps(bare(2))
-	if err != nil || steps[0].Forecast.Quorate() {
-		t.Errorf("one of two is stopped: %v, %v", steps[0].Forecast, err)
+	restart := &members.RollingRestart{Decided: plan.MemberOrder{Was: standing("", "m1", "m2"), Order: []string{"m2"}}}
+	if steps, err := restart.Steps(bare(2)); err != nil || lab.VerdictOf(foresee(restart, steps)) != lab.Fail {
+		t.Errorf("one of two is stopped: %v", err)
 	}
 	if got := strings.Join(state.OrderForRemoval(standing("m2", "m1", "m2", "m3", "m4")), " "); got != "m2 m4 m3 m1" {
 		t.Errorf("in order of who can be spared: %s", got)

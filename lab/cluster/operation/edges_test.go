@@ -64,7 +64,8 @@ func TestAPlanListsWhatWillHappen(t *testing.T) {
 	change.Backup = r.trace("backup")
 	check("a backup", change.ListSteps(), operation.BackupStep)
 
-	r.steps[0].Forecast = &operation.Forecast{Voters: 3, Up: 2}
+	r.voters = 3
+	r.steps[0].Acts = []lab.Act{lab.NewAct(lab.VerbStop, "v1")}
 	r.options = operation.Options{Backup: r.trace("backup"), BackupMayFollow: true}
 	r.calls = &ruletest.Calls{}
 	check("a quorum is enough, and the backup comes first", r.run()+r.calls.String(), ": done]", "backup; share")

@@ -30,6 +30,7 @@ import (
 
 	"github.com/etcdrill/etcdrill/lab"
 	"github.com/etcdrill/etcdrill/lab/cluster/gate"
+	"github.com/etcdrill/etcdrill/lab/cluster/inspect/harm"
 	"github.com/etcdrill/etcdrill/lab/cluster/inspect/nextstart"
 	"github.com/etcdrill/etcdrill/lab/cluster/inspect/survey"
 )
@@ -79,9 +80,13 @@ type Step struct {
 	edits []string
 	// Advice has those of the lines that advise a command. Journals store only their text.
 	Advice []lab.Message
-	// Forecast is the predicted state of the cluster after the step. It is nil where
-	// the cluster is down on purpose, as in the middle of a restore.
-	Forecast *Forecast
+	// Acts are what the step does to members, in their order. The operation is refused if they do harm that it doesn't declare, or if
+	// the platform of a member would not stop or start it.
+	Acts []lab.Act
+	// Interrupts says that the step may take the quorum away on purpose, as in a restore.
+	Interrupts bool
+	// Forecast is the predicted state of the cluster after the step. [Foresee] sets it.
+	Forecast *harm.Forecast
 	// Limit is how long each of the functions may take; a minute when 0. Large data adds
 	// to it, see lab.Cluster.Timeout.
 	Limit time.Duration
@@ -107,9 +112,6 @@ type Step struct {
 	// Stops are running members that the step stops, whether or not they start again with their data. The operation is
 	// refused if a stop of one of these or of Restarts would destroy data.
 	Stops []*lab.Node
-	// Holds are further members that the step stops or starts: those that are down, leave or join. The operation is refused
-	// if the platform of a member in any of the three lists would not stop it, or could not start it.
-	Holds []*lab.Node
 	// GivesUp names the writes that clients lose by this step, for the plan. It is empty
 	// if they lose none. It is part of the confirmation code, so it has no figure that grows.
 	GivesUp string
@@ -173,55 +175,17 @@ func Together(checks ...func(context.Context, *lab.Env) error) func(context.Cont
 	}
 }
 
-// Forecast predicts the state of a cluster.
-type Forecast struct {
-	Voters   int // voting members in the member list
-	Up       int // voting members that run
-	Learners int
-}
-
-// Quorate tells whether writes are accepted.
-func (f Forecast) Quorate() bool { return f.Up >= lab.Quorum(f.Voters) }
-
-func (f Forecast) String() string {
-	s := fmt.Sprintf("%d of %d voting members up, ", f.Up, f.Voters)
-	switch spare := f.Up - lab.Quorum(f.Voters); spare {
-	case 0:
-		s += "tolerates no failure"
-	case 1:
-		s += "tolerates 1 failure"
-	default:
-		s += fmt.Sprintf("tolerates %d failures", spare)
-	}
-	if !f.Quorate() {
-		s = fmt.Sprintf("%d of %d voting members up, NO QUORUM", f.Up, f.Voters)
-	}
-	if f.Learners > 0 {
-		s += fmt.Sprintf(", %d learner", f.Learners)
-	}
-	return s
-}
-
-// checkQuorum refuses steps that would lose the quorum by accident.
-func checkQuorum(steps []Step) error {
-	for i, s := range steps {
-		if s.Forecast != nil && !s.Forecast.Quorate() {
-			return lab.Failf("step %d (%s) would lose quorum: %s. `break-quorum` allows it", i+1, s.Title(), s.Forecast)
-		}
-	}
-	return nil
-}
-
 // DryRun lets an operation decide, and describes its steps instead of doing them.
 func DryRun(ctx context.Context, e *lab.Env, name string, op Operation) (gate.Plan, error) {
-	if err := decide(ctx, e, survey.New(e), op); err != nil {
+	reader := survey.New(e)
+	if err := decide(ctx, e, reader, op); err != nil {
 		return gate.Plan{}, err
 	}
 	steps, err := stepsOf(op, e)
 	if err != nil {
 		return gate.Plan{}, err
 	}
-	err = errors.Join(refusal(op), checkMembers(ctx, asGuarded(e), steps))
+	err = errors.Join(refusal(op), cmp.Or(checkMembers(ctx, asGuarded(e), steps), Foresee(reader.Cluster, steps, true)))
 	plan := describeSteps(name, steps)
 	findUncopied(ctx, e, op, steps).AddTo(&plan)
 	if err != nil {
@@ -234,8 +198,7 @@ func DryRun(ctx context.Context, e *lab.Env, name string, op Operation) (gate.Pl
 
 // checkMembers refuses steps whose stops or starts would do harm.
 func checkMembers(ctx context.Context, e *lab.Env, steps []Step) error {
-	held := listMembers(steps, func(s Step) []*lab.Node { return slices.Concat(s.Stops, s.Restarts, s.Holds) })
-	if err := CheckHolds(ctx, held); err != nil {
+	if err := CheckHolds(ctx, listHeld(e, steps)); err != nil {
 		return err
 	}
 	restarted := listRestarted(steps)
@@ -273,7 +236,7 @@ func refusal(op Operation) error {
 // Plan writes the steps of an operation. The forecast is written where it changes.
 func Plan(w io.Writer, name string, steps []Step) {
 	fmt.Fprintf(w, "%s: %s\n", name, lab.Counted(len(steps), "step"))
-	var last Forecast
+	var last harm.Forecast
 	for i, s := range steps {
 		fmt.Fprintf(w, "%3d  %s\n", i+1, s.Title())
 		for _, d := range s.Details {

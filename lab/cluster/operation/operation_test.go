@@ -11,8 +11,10 @@ import (
 	"testing"
 
 	"github.com/etcdrill/etcdrill/lab"
+	"github.com/etcdrill/etcdrill/lab/cluster/inspect/harm"
 	"github.com/etcdrill/etcdrill/lab/cluster/inspect/survey"
 	"github.com/etcdrill/etcdrill/lab/cluster/operation"
+	"github.com/etcdrill/etcdrill/lab/etcd"
 )
 
 // world is what an operation of these tests works on.
@@ -34,7 +36,10 @@ type build struct {
 	decided int
 }
 
-func (b *build) Decide(context.Context, *lab.Env, *survey.Reader) error {
+func (b *build) Decide(_ context.Context, _ *lab.Env, reader *survey.Reader) error {
+	if b.noquota {
+		addVoters(reader, 3)
+	}
 	b.Token = "drawn"
 	b.decided++
 	return b.refuse
@@ -81,11 +86,21 @@ func (b *build) Steps(*lab.Env) ([]operation.Step, error) {
 			s.NoReturn = "it was sold"
 		}
 		if b.noquota {
-			s.Forecast = &operation.Forecast{Voters: 3, Up: 1}
+			s.Acts = []lab.Act{lab.NewAct(lab.VerbStop, "v1", "v2")}
 		}
 		out = append(out, s)
 	}
 	return out, nil
+}
+
+// addVoters puts members that serve into a survey. Their names are v1, v2 and so on.
+func addVoters(reader *survey.Reader, count int) {
+	for i := range count {
+		r := &survey.Record{Name: fmt.Sprint("v", i+1)}
+		r.Answer.Status = lab.Status{Up: true, Leader: "1"}
+		reader.Records = append(reader.Records, r)
+		reader.List.Members = append(reader.List.Members, etcd.Listed{ID: uint64(i + 1), Node: &lab.Node{Name: r.Name}})
+	}
 }
 
 func env(t *testing.T) *lab.Env {
@@ -277,9 +292,9 @@ func TestTornRecord(t *testing.T) {
 func TestPlan(t *testing.T) {
 	var b strings.Builder
 	operation.Plan(&b, "grow", []operation.Step{
-		{Name: "add m2", Details: []string{"m2 has no data yet"}, Forecast: &operation.Forecast{Voters: 1, Up: 1, Learners: 1}},
-		{Name: "start m2", Forecast: &operation.Forecast{Voters: 1, Up: 1, Learners: 1}},
-		{Name: "promote m2", Forecast: &operation.Forecast{Voters: 2, Up: 2}, NoReturn: "it votes"},
+		{Name: "add m2", Details: []string{"m2 has no data yet"}, Forecast: &harm.Forecast{Voters: 1, Up: 1, Learners: 1}},
+		{Name: "start m2", Forecast: &harm.Forecast{Voters: 1, Up: 1, Learners: 1}},
+		{Name: "promote m2", Forecast: &harm.Forecast{Voters: 2, Up: 2}, NoReturn: "it votes"},
 	})
 	want := `grow: 3 steps
   1  add m2

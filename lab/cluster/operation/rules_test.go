@@ -23,6 +23,7 @@ import (
 
 // tracedRun is an operation of two steps on one adopted member. It is also that member's service, and the shared journal.
 type tracedRun struct {
+	voters      int // in its survey
 	lab.Service `json:"-"`
 	t           *testing.T
 	e           *lab.Env
@@ -59,7 +60,8 @@ func (r *tracedRun) trace(call string) func(context.Context, *lab.Env) error {
 	return func(context.Context, *lab.Env) error { return r.calls.Add("%s", call) }
 }
 
-func (r *tracedRun) Decide(context.Context, *lab.Env, *survey.Reader) error {
+func (r *tracedRun) Decide(_ context.Context, _ *lab.Env, reader *survey.Reader) error {
+	addVoters(reader, r.voters)
 	return r.calls.Add("decide")
 }
 func (r *tracedRun) Refusal() error                           { return r.calls.Add("refusal") }
@@ -309,8 +311,9 @@ func TestAPartGivesUpOnlyWhatWasCompared(t *testing.T) {
 	rules.Check("with a loss", pass(), "fail: op was not begun: op would give up 5 writes")
 	r.options.Planned = func(string, []operation.Step) error { return nil }
 	rules.Check("with a comparison", pass(), "ok")
-	r.steps[0].Forecast = &operation.Forecast{Voters: 5, Up: 2}
-	r.steps[1].Forecast = &operation.Forecast{Voters: 5, Up: 5}
+	r.voters = 5
+	r.steps[0].Acts = []lab.Act{lab.NewAct(lab.VerbStop, "v1", "v2", "v3")}
+	r.steps[1].Acts = []lab.Act{lab.NewAct(lab.VerbStart, "v1", "v2", "v3")}
 	rules.Check("without a quorum", pass(), "step 1 (a) would lose quorum: 2 of 5 voting members up, NO QUORUM")
 
 	change := operation.Change{Name: "op", New: r.create, BreakQuorum: true, Backup: r.trace("backup")}

@@ -147,14 +147,9 @@ func (r *runner) prepare(ctx context.Context, op Operation, reader *survey.Reade
 	if err != nil {
 		return nil, err
 	}
-	if !r.BreakQuorum {
-		if err := checkQuorum(steps); err != nil {
-			return nil, err
-		}
-	}
-	return steps, r.wrap(ctx, "check the next starts", func(ctx context.Context) error {
-		return checkMembers(ctx, asGuarded(r.e), steps)
-	})
+	// What the hosts show comes first, because those refusals have the commands that help.
+	err = r.wrap(ctx, "check the next starts", func(ctx context.Context) error { return checkMembers(ctx, asGuarded(r.e), steps) })
+	return steps, cmp.Or(err, Foresee(reader.Cluster, steps, r.BreakQuorum))
 }
 
 func (r *runner) wrap(ctx context.Context, what string, call func(context.Context) error) error {

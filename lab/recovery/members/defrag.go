@@ -61,6 +61,7 @@ func (c *StepBuilder) defragMembers(order []string) {
 		heir := c.Was.FindHeir(name)
 		step := operation.Step{
 			Name:   "defragment " + name,
+			Acts:   on(name, lab.VerbDefrag),
 			Limit:  control.LargeDataLimit,
 			Before: func(ctx context.Context, e *lab.Env) error { return waitForVoters(ctx, e, now) },
 			Do: func(ctx context.Context, e *lab.Env) error {

@@ -48,7 +48,7 @@ func (c *StepBuilder) fenceMember(name string) {
 	c.AddStep(operation.Step{
 		Name:    "fence " + name,
 		Details: details,
-		Holds:   []*lab.Node{m},
+		Acts:    on(name, lab.VerbGiveUp, lab.VerbStop, lab.VerbSetAside),
 		Before: func(ctx context.Context, e *lab.Env) error {
 			if err := c.Was.CheckMembers(ctx, e, now); err != nil || !member {
 				return err

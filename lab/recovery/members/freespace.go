@@ -74,6 +74,7 @@ func (f *FreeSpace) Steps(e *lab.Env) ([]operation.Step, error) {
 	revision := strconv.FormatInt(d.Revision, 10)
 	c.AddStep(operation.Step{
 		Name:     "compact the history below revision " + revision,
+		Acts:     []lab.Act{{Verb: lab.VerbCompact, Args: []string{revision}}},
 		Identity: "compact the history",
 		Details:  []string{"no command brings the older revisions back"},
 		Lasting:  "a compaction can't be undone",
@@ -94,6 +95,7 @@ func (f *FreeSpace) Steps(e *lab.Env) ([]operation.Step, error) {
 	c.defragMembers(d.Order)
 	c.AddStep(operation.Step{
 		Name:   "disarm the alarms",
+		Acts:   []lab.Act{lab.NewAct(lab.VerbDisarm)},
 		Before: withLeader(refuseOtherAlarms),
 		Do: f.unlessFull(func(ctx context.Context, e *lab.Env, m *lab.Node) error {
 			if u, err := findFullest(ctx, e, d.Was); err == nil && u.Percent() >= 100 {

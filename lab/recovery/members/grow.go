@@ -27,7 +27,10 @@ type Grow struct {
 
 // Decide implements operation.Operation.
 func (g *Grow) Decide(ctx context.Context, e *lab.Env, reader *survey.Reader) (err error) {
-	g.Decided, err = decide.With(ctx, reader, func(p *plan.Planner) (plan.Grow, error) { return p.Grow(g.To, g.With) })
+	g.Decided, err = decide.With(ctx, reader, func(p *plan.Planner) (plan.Grow, error) {
+		p.Discarded = g.Discarded
+		return p.Grow(g.To, g.With)
+	})
 	if err != nil || len(g.Decided.Join) == 0 {
 		return err
 	}
@@ -56,7 +59,8 @@ func (g *Grow) Steps(e *lab.Env) ([]operation.Step, error) {
 func (c *StepBuilder) holdWaiting(joining []string) {
 	for i, name := range joining {
 		if m := c.FindNode(name); i > 0 && m.Etcd.Restriction.CanRejoin {
-			c.AddStep(operation.Step{Name: "stop " + name, Do: func(ctx context.Context, e *lab.Env) error { return etcd.Stop(ctx, e, m) }})
+			stop := func(ctx context.Context, e *lab.Env) error { return etcd.Stop(ctx, e, m) }
+			c.AddStep(operation.Step{Name: "stop " + name, Acts: on(name, lab.VerbStop), Do: stop})
 		}
 	}
 }

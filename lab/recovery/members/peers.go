@@ -18,6 +18,7 @@ func (c *StepBuilder) listPeerURLs() {
 		m, url, now := c.FindNode(x.Name), x.PeerURL, c.Members
 		c.AddStep(operation.Step{
 			Name:    "change the peer URL of " + x.Name,
+			Acts:    []lab.Act{{Verb: lab.VerbSetPeerURL, Members: []string{x.Name}, Args: []string{url}}},
 			Details: []string{"to " + url + ", where the new members reach it"},
 			Before:  func(ctx context.Context, e *lab.Env) error { return c.Was.CheckMembers(ctx, e, now) },
 			Do:      func(ctx context.Context, e *lab.Env) error { return etcd.UpdateMember(ctx, e, m, url) },

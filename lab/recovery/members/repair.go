@@ -143,6 +143,7 @@ func (c *StepBuilder) disarmCorrupt() {
 	now := c.Members
 	c.AddStep(operation.Step{
 		Name:    "disarm the alarms",
+		Acts:    []lab.Act{{Verb: lab.VerbDisarm, Object: lab.ObjectEqualData}},
 		Lasting: "the alarms are not raised again",
 		Before:  func(ctx context.Context, e *lab.Env) error { return state.VerifyEqualData(ctx, e, now) },
 		Do: withLeader(func(ctx context.Context, e *lab.Env, m *lab.Node) error {

@@ -54,6 +54,7 @@ func (c *StepBuilder) StopMember(name, why string) {
 	others := c.Members
 	c.AddStep(operation.Step{
 		Name:     "stop " + name + why,
+		Acts:     on(name, lab.VerbStop),
 		Restarts: []*lab.Node{m},
 		Before: func(ctx context.Context, e *lab.Env) error {
 			if !others.Forecast().Quorate() {
@@ -86,6 +87,7 @@ func (c *StepBuilder) StartMember(name string, s operation.Step) {
 	x, _ := c.Members.Find(name)
 	x.Down = false
 	c.Members = c.Members.WithMember(x)
+	s.Acts = on(name, lab.VerbStart)
 	s.Restarts = []*lab.Node{m}
 	s.Do = func(ctx context.Context, e *lab.Env) error {
 		if err := etcd.Start(ctx, e, m); err != nil || x.Learner { // a learner is never ready

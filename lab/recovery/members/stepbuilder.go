@@ -78,7 +78,7 @@ func (c *StepBuilder) FinishAndClean(noReturn string, clean func(context.Context
 		return nil, err
 	}
 	err = operation.Extend(steps, verifyCluster, operation.Step{NoReturn: noReturn})
-	return append(steps, operation.Step{Name: control.CleanUp, Forecast: c.Members.Forecast(), Do: clean}), err
+	return append(steps, operation.Step{Name: control.CleanUp, Do: clean}), err
 }
 
 // EndWayBack forbids a rollback once a step is done.
@@ -95,10 +95,15 @@ func (c *StepBuilder) FindNode(name string) *lab.Node {
 	return m
 }
 
-// AddStep appends a step, with the forecast of the present member list.
-func (c *StepBuilder) AddStep(s operation.Step) {
-	s.Forecast = c.Members.Forecast()
-	c.steps = append(c.steps, s)
+// AddStep appends a step.
+func (c *StepBuilder) AddStep(s operation.Step) { c.steps = append(c.steps, s) }
+
+// on returns acts on one member.
+func on(name string, verbs ...lab.Verb) (acts []lab.Act) {
+	for _, verb := range verbs {
+		acts = append(acts, lab.NewAct(verb, name))
+	}
+	return acts
 }
 
 // JoinMember makes a node a voting member. It keeps old files of the node, adds it as
@@ -118,6 +123,7 @@ func (c *StepBuilder) JoinMember(name string) {
 	was := c.Members
 	c.AddStep(operation.Step{
 		Name: "clear " + name,
+		Acts: on(name, lab.VerbSetAside),
 		Before: func(ctx context.Context, e *lab.Env) error {
 			if err := c.Was.CheckMembers(ctx, e, was); err != nil {
 				return err
@@ -136,6 +142,7 @@ func (c *StepBuilder) JoinMember(name string) {
 	learner := c.Members
 	c.AddStep(operation.Step{
 		Name:   "add " + name + " as a learner",
+		Acts:   on(name, lab.VerbAddLearner),
 		Before: func(ctx context.Context, e *lab.Env) error { return c.Was.CheckMembers(ctx, e, was, learner) },
 		Do: func(ctx context.Context, e *lab.Env) error {
 			return etcd.AddMember(ctx, e, m, settings.OuterPeerURL(m), true)
@@ -145,7 +152,7 @@ func (c *StepBuilder) JoinMember(name string) {
 	})
 	c.AddStep(operation.Step{
 		Name:   "start " + name,
-		Holds:  []*lab.Node{m},
+		Acts:   on(name, lab.VerbStart),
 		Before: func(ctx context.Context, e *lab.Env) error { return c.Was.CheckMembers(ctx, e, learner) },
 		Edits:  func(ctx context.Context, _ *lab.Env) ([]string, error) { return etcd.PreviewJoin(ctx, m) },
 		Do:     func(ctx context.Context, e *lab.Env) error { return etcd.JoinMember(ctx, e, m) },
@@ -163,6 +170,7 @@ func (c *StepBuilder) JoinMember(name string) {
 	voter := c.Members
 	c.AddStep(operation.Step{
 		Name:   "promote " + name,
+		Acts:   on(name, lab.VerbPromote),
 		Limit:  c.catchUp,
 		Before: func(ctx context.Context, e *lab.Env) error { return c.Was.CheckMembers(ctx, e, learner, voter) },
 		Do: func(ctx context.Context, e *lab.Env) error {
@@ -322,6 +330,7 @@ func (c *StepBuilder) removeMember(name, heir string) {
 	now := c.Members
 	s := operation.Step{
 		Name:   "remove " + name,
+		Acts:   on(name, lab.VerbRemoveMember),
 		Limit:  c.catchUp, // of the undo
 		Before: func(ctx context.Context, e *lab.Env) error { return c.Was.CheckMembers(ctx, e, was, now) },
 		Do: func(ctx context.Context, e *lab.Env) error {

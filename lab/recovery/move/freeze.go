@@ -158,12 +158,14 @@ func (s *Switch) freezeSteps(e *lab.Env) ([]operation.Step, error) {
 	e.ExpectData(d.Restore.Size)
 	limit := time.Minute + s.Still
 	steps := []operation.Step{{
-		Name:     "close " + here + " to clients",
-		Restarts: f.sources,
-		Limit:    limit,
-		Before:   func(ctx context.Context, e *lab.Env) error { return r.VerifyStage(ctx, e, restore.Untouched) },
-		Edits:    f.checkFreezable,
-		Do:       f.freezeMembers,
+		Name:       "close " + here + " to clients",
+		Acts:       []lab.Act{lab.ActOn(lab.VerbRestart, f.sources...)},
+		Interrupts: true,
+		Restarts:   f.sources,
+		Limit:      limit,
+		Before:     func(ctx context.Context, e *lab.Env) error { return r.VerifyStage(ctx, e, restore.Untouched) },
+		Edits:      f.checkFreezable,
+		Do:         f.freezeMembers,
 		Verify: func(ctx context.Context, e *lab.Env) error {
 			c, err := f.waitForStandstill(ctx, e, s.Still)
 			if err == nil {

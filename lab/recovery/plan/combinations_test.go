@@ -159,6 +159,7 @@ func (c *checker) explore(w *world, earlier []string) {
 	for _, o := range a.Options {
 		done := c.tell(fmt.Sprint(o.Action, o.Members))
 		s := a.scripts[o.Key()]
+		c.checkMild(w, o, s)
 		after := c.checkPlan(w, s, o.AlsoGivesUp)
 		outcomes = append(outcomes, after.clone())
 		if len(after.flaws) == 0 {
@@ -168,6 +169,31 @@ func (c *checker) explore(w *world, earlier []string) {
 		done()
 	}
 	c.checkChoice(w, a, outcomes)
+}
+
+// checkMild asks that a sound cluster is not stopped to be kept, if its own members can do the repair and no client has seen a higher revision.
+func (c *checker) checkMild(w *world, o plan.Option, s *script) {
+	if s.side == nil || !s.side.Rebuild {
+		return
+	}
+	kept := w.hosts[indexOf(o.Members[0])]
+	listed := 0
+	for i, h := range w.hosts {
+		isKept := slices.Contains(o.Members, nameOf(i))
+		at := slices.IndexFunc(kept.list, func(l listing) bool { return l.host == i })
+		isUsual := h.reach == readable && !h.isCut() && h.dispute == "" && (at < 0 || !kept.list[at].learner && !kept.list[at].unstarted)
+		isSound := h.serving && !h.alarm && !h.volatile && len(h.list) == len(kept.list)
+		if !isUsual || isKept && !isSound || revisionOf(h.disk) > revisionOf(kept.disk) {
+			return
+		}
+		if at >= 0 {
+			listed++
+		}
+	}
+	isMajority := 2*len(o.Members) > listed
+	if listed == len(w.hosts) && isMajority || listed == len(o.Members) {
+		c.fail("a cluster that serves is stopped without need", o.Summary)
+	}
 }
 
 func (c *checker) checkPlan(w *world, s *script, alsoGivesUp []string) *run {
@@ -223,11 +249,13 @@ func perform(w *world, s *script, failAt int) (r *run, failed string) {
 func (r *run) performSteps(before *world, steps []operation.Step, failAt int) (failed string) {
 	for i, step := range steps {
 		undos := len(r.undos)
-		r.do(step.Name)
+		for _, act := range step.Acts {
+			r.do(act)
+			r.checkSafety(before)
+		}
 		if step.Undo == nil {
 			r.undos = r.undos[:undos]
 		}
-		r.checkSafety(before)
 		if i == failAt {
 			for _, undo := range slices.Backward(r.undos) {
 				undo()

@@ -34,7 +34,8 @@ func (p *Planner) findLeftOut(side survey.Side, others []string) (all []LeftOut,
 // canGrow tells that all members of a side are there, and vote.
 func (p *Planner) canGrow(side survey.Side) bool {
 	voters := etcd.Membership{Members: side.Members}.Voters()
-	return voters == len(side.Members) && voters == len(side.Hosts) && p.isSound(side)
+	isWhole := voters == len(side.Members) && voters == len(side.Hosts)
+	return isWhole && p.isSound(side) && p.refuseForced(side.Hosts) == nil // A rebuild turns that setting off.
 }
 
 // isLesser tells that the way of a side comes last: a rebuild has left it out, or it clearly has less than a side that was not.

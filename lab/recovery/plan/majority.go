@@ -29,6 +29,16 @@ func (m Majority) WithData() (names []string) {
 	return without(names, m.Blank...)
 }
 
+// ListActs has the order in which the members start. Until First have a leader, no other member may vote.
+func (m Majority) ListActs() []lab.Act {
+	rest := slices.Concat(without(m.WithData(), m.First...), m.Blank)
+	acts := []lab.Act{lab.NewAct(lab.VerbStart, m.First...), lab.NewAct(lab.VerbAwait)}
+	if len(rest) == 0 {
+		return acts
+	}
+	return slices.Concat([]lab.Act{lab.NewAct(lab.VerbStop, rest...)}, acts, []lab.Act{lab.NewAct(lab.VerbStart, rest...)})
+}
+
 // StartMajority plans that start, if these members are a majority.
 func (p *Planner) StartMajority() (m Majority, err error) {
 	if err := p.requireDown(); err != nil {

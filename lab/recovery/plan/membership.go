@@ -10,6 +10,7 @@ import (
 	"github.com/etcdrill/etcdrill/lab/base/versions"
 	"github.com/etcdrill/etcdrill/lab/cluster/inspect/survey"
 	"github.com/etcdrill/etcdrill/lab/etcd"
+	"github.com/etcdrill/etcdrill/lab/etcd/settings"
 	"github.com/etcdrill/etcdrill/lab/recovery/state"
 )
 
@@ -144,7 +145,19 @@ func (p *Planner) CheckJoining(was state.Cluster, names []string) error {
 			return err
 		}
 	}
-	return refuseEqualNames(p.Records.Named(slices.Concat(was.Members.Up(), names)...))
+	return cmp.Or(refuseEqualNames(p.Records.Named(slices.Concat(was.Members.Up(), names)...)), p.refuseForced(was.Members.Up()))
+}
+
+// refuseForced refuses to add members beside one whose owner has left force-new-cluster on. Alone, it has nobody to throw out.
+func (p *Planner) refuseForced(members []string) error {
+	if !p.WantsAll || len(members) != 1 {
+		return nil
+	}
+	r := p.Records.Find(members[0])
+	if err := p.Require(survey.Host, r); err != nil || !r.Config.IsOn(settings.ForceNewCluster) {
+		return err
+	}
+	return lab.Failf("force-new-cluster is set on %s, so its next start would throw the new members out. Remove that setting first", r.Name)
 }
 
 func (p *Planner) checkVacant(was state.Cluster, r *survey.Record) error {
@@ -158,7 +171,8 @@ func (p *Planner) checkVacant(was state.Cluster, r *survey.Record) error {
 		return nil
 	}
 
-	if p.Split.Separate && p.Split.SideOf(r.Name) == 0 && p.FindRebuild(was.Cluster, r) == nil {
+	isGivenUp := slices.Contains(p.Discarded, r.Name) || p.FindRebuild(was.Cluster, r) != nil
+	if p.Split.Separate && p.Split.SideOf(r.Name) == 0 && !isGivenUp {
 		if original := p.Split.Sides[0]; original.HasQuorum() && original.Listed > len(original.Hosts) {
 			return refuseSplit(p.Split) // the cluster that would grow is the one that has left
 		}

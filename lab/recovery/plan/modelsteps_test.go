@@ -4,15 +4,19 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+
+	"github.com/etcdrill/etcdrill/lab"
 )
 
-// run does the steps of an operation to a world. It knows them only by the names that the plan shows.
+// run does the steps of an operation to a world. It knows them only by their acts.
 type run struct {
 	*world
-	source  disk // what the snapshot of a restore has
-	targets []int
-	undos   []func()
-	flaws   []string
+	source    disk // what the snapshot of a restore has
+	targets   []int
+	givenUp   []int
+	hasWaited bool // for a leader
+	undos     []func()
+	flaws     []string
 }
 
 func listHosts(step string) (hosts []int) {
@@ -28,51 +32,53 @@ func (r *run) fail(format string, args ...any) {
 	r.flaws = append(r.flaws, fmt.Sprintf(format, args...))
 }
 
-func (r *run) do(step string) {
-	hosts := listHosts(step)
+func (r *run) do(act lab.Act) {
+	var hosts []int
+	for _, name := range act.Members {
+		hosts = append(hosts, indexOf(name))
+	}
 	each := func(do func(int)) {
 		for _, i := range hosts {
 			do(i)
 		}
 	}
-	switch verb, _, _ := strings.Cut(step, " "); verb {
-	case "stop":
+	switch act.Verb {
+	case lab.VerbGiveUp:
+		r.givenUp = hosts
+	case lab.VerbStop:
 		each(r.stop)
-	case "start":
+	case lab.VerbStart:
 		each(r.start)
-	case "admit":
-		if len(r.leaders()) > 0 {
-			each(r.start)
-		}
-	case "fence", "clear":
+	case lab.VerbAwait:
+		r.hasWaited = true
+	case lab.VerbSetAside:
 		each(r.fence)
-	case "save":
+	case lab.VerbSave:
 		each(r.save)
-	case "restore":
+	case lab.VerbRestore:
 		r.targets = hosts
-	case "replace":
-		each(r.setAside)
 		r.install()
-	case "remove":
+	case lab.VerbRemoveMember:
 		each(r.remove)
-	case "add":
+	case lab.VerbAddLearner:
 		each(r.add)
-	case "promote":
+	case lab.VerbPromote:
 		r.relist(hosts[0], func(l *listing) { l.learner = !r.hosts[l.host].serving }) // etcd promotes none that lags
-	case "list":
-		r.setPeerURL(hexOf(r.hosts[hosts[0]].member), strings.Fields(step)[3])
-	case "disarm":
+	case lab.VerbSetPeerURL:
+		r.setPeerURL(act.ID, act.Args[0])
+	case lab.VerbDisarm:
 		r.commit(func(d *disk) { d.alarm = false })
-	case "copy", "configure", "verify", "clean", "move":
-		return
 	default:
-		r.fail("the model doesn't know the step %q", step)
+		r.fail("the model doesn't know the act %q", act)
 	}
 	r.settle()
 }
 
 func (r *run) stop(i int) {
 	h := &r.hosts[i]
+	if h.volatile && slices.Contains(r.givenUp, i) { // Nothing of its files can be set aside.
+		*h = host{aside: h.aside, cut: h.cut}
+	}
 	if h.volatile {
 		r.fail("a member on deleted files is stopped")
 	}
@@ -92,6 +98,8 @@ func (r *run) start(i int) {
 		r.join(i)
 	case h.reach != readable || !h.exists() || h.damage != intact:
 		r.fail("a member is started that can't start")
+		return
+	case h.isBlank() && len(r.leaders()) == 0 && r.hasWaited: // The step leaves these stopped if no leader comes.
 		return
 	case h.isBlank() && len(r.leaders()) == 0 && r.listStored() != "":
 		r.fail("a blank member is started to make a quorum")
@@ -133,11 +141,7 @@ func (r *run) join(i int) {
 	h.fenced = false
 }
 
-// fence may end a member on deleted files. Nothing of them is set aside then.
 func (r *run) fence(i int) {
-	if h := &r.hosts[i]; h.volatile {
-		*h = host{aside: h.aside, cut: h.cut}
-	}
 	r.stop(i)
 	r.setAside(i)
 	for _, l := range r.leaders() { // its history is now that of the cluster
@@ -184,6 +188,7 @@ func (r *run) install() {
 		h.wrong = r.source.wrong
 		h.fenced = false
 	}
+	r.hasWaited = false
 }
 
 // commit changes the disk of the only leader, from which the others get it.

@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"errors"
 	"slices"
-	"strings"
 
 	"github.com/etcdrill/etcdrill/lab"
 	"github.com/etcdrill/etcdrill/lab/cluster/inspect/diagnosis"
@@ -37,17 +36,13 @@ func (w *world) decide(s *survey.Cluster, request plan.Request) *script {
 	if err == nil {
 		out.steps, err = op.Steps(newEnv(s))
 	}
-	mustDeclareMembers(out.steps)
 	for _, step := range out.steps {
 		err = cmp.Or(err, w.checkStep(step))
 		if step.GivesUp != "" {
 			out.losses = append(out.losses, step.GivesUp)
 		}
 	}
-	if q, ok := op.(*quorum.RecoverQuorum); ok && err == nil && q.Decided().Majority != nil {
-		out.steps = spellOut(out.steps[0], *q.Decided().Majority)
-	}
-	out.preview.Refusal = err
+	out.preview.Refusal = cmp.Or(err, operation.Foresee(s, out.steps, false))
 	out.preview.Idle = len(out.steps) == 0 && out.side == nil
 	out.preview.GivesUp = len(out.losses) > 0
 	return out
@@ -73,42 +68,7 @@ func (w *world) checkStep(step operation.Step) error {
 			return lab.Failf("the next start of %s would throw the others out", m.Name)
 		}
 	}
-	if step.Forecast != nil && !step.Forecast.Quorate() {
-		return lab.Failf("%s would lose quorum", step.Name)
-	}
 	return nil
-}
-
-// mustDeclareMembers panics if a member would be stopped or started although its platform was not asked before the question.
-func mustDeclareMembers(steps []operation.Step) {
-	declared := map[string]bool{}
-	for _, step := range steps {
-		for _, m := range slices.Concat(step.Stops, step.Restarts, step.Holds) {
-			declared[m.Name] = true
-		}
-	}
-	for _, step := range steps {
-		words := strings.Fields(strings.ReplaceAll(step.Name, ",", ""))
-		if !slices.Contains([]string{"stop", "start", "fence"}, words[0]) {
-			continue
-		}
-		for _, word := range words {
-			if isMember := len(word) == 2 && word[0] == 'm'; isMember && !declared[word] {
-				panic(step.Name + ": no step declares " + word)
-			}
-		}
-	}
-}
-
-// spellOut has the order in which the one step of a majority starts its members.
-func spellOut(step operation.Step, m plan.Majority) (steps []operation.Step) {
-	rest := strings.Join(slices.DeleteFunc(m.WithData(), func(name string) bool { return slices.Contains(m.First, name) }), ", ")
-	blank := strings.Join(m.Blank, ", ")
-	for _, name := range []string{"stop " + rest + " " + blank, "start " + strings.Join(m.First, ", "), "admit " + blank, "start " + rest} {
-		step.Name = name
-		steps = append(steps, step)
-	}
-	return steps
 }
 
 func (s *script) newOperation(w *world, p *plan.Planner, request plan.Request) (operation.Operation, error) {
@@ -122,6 +82,9 @@ func (s *script) newOperation(w *world, p *plan.Planner, request plan.Request) (
 	case plan.StopRemoved:
 		return &split.Isolate{Stop: named}, p.CheckRemoved(named)
 	case plan.AddMembers:
+		if request.Force { // A side was chosen.
+			p.Discarded = named
+		}
 		d, err := p.Grow(request.Size, named)
 		if slices.ContainsFunc(w.hosts, func(h host) bool { return h.cut }) { // the operation connects to all peers first
 			err = cmp.Or(err, lab.Failf("it can't reach the members"))
@@ -135,7 +98,7 @@ func (s *script) newOperation(w *world, p *plan.Planner, request plan.Request) (
 		}
 		return op, nil
 	case plan.RepairMembers:
-		d, err := p.Repair(named, false)
+		d, err := p.Repair(named, request.Force)
 		return &members.Repair{Decided: d}, err
 	case plan.KeepSide:
 		d, err := p.KeepSide(named)
@@ -189,7 +152,10 @@ func (w *world) rejoin(side *plan.Side) ([]operation.Step, error) {
 	s := w.survey()
 	request := plan.Request{Action: plan.ReplaceMember, Members: side.Others, Force: true}
 	if side.Grow {
-		request = plan.Request{Action: plan.AddMembers, Members: side.Others, Size: side.Size()}
+		request = plan.Request{Action: plan.AddMembers, Members: side.Others, Size: side.Size(), Force: side.GivesUpOthers()}
+	}
+	if len(side.Rejoin) > 1 {
+		request = plan.Request{Action: plan.RepairMembers, Members: side.Rejoin, Force: true}
 	}
 	if side.Rebuild {
 		request = plan.Request{Action: plan.RecoverQuorum, Members: side.Keep}

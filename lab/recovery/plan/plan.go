@@ -22,6 +22,10 @@ type Planner struct {
 	*survey.Cluster
 	// Token is a part of the names of all files that the operation keeps.
 	Token string
+	// HasKubernetes says that API servers use the cluster. Only a restore makes them drop what they have cached.
+	HasKubernetes bool
+	// Discarded are hosts whose data a confirmed choice between the sides of a split brain gives up.
+	Discarded []string
 	// Notes explain its decisions.
 	Notes []Note
 }

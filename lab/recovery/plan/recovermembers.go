@@ -209,6 +209,9 @@ func (r *recovery) keepSide(way Way) ([]Option, error) {
 		return r.salvagePart("the salvaged data of "+join(way.Keep), way.Keep, datadir.Place{})
 	}
 	how := fmt.Sprintf("Stop %s, and let it join again", join(way.Others))
+	if len(way.Others) > 1 {
+		how = fmt.Sprintf("Stop %s, and let them join again", join(way.Others))
+	}
 	if way.Rebuild {
 		how = "Stop all members, and rebuild them from that data"
 	}

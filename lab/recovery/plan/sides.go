@@ -20,8 +20,9 @@ type Way struct {
 	Empty        bool     // no client has ever written to the others
 	Stop, Start  []string // come first, in this order
 	// Rebuild says that all are rebuilt from the member of Keep that is the newest once they have stopped. Otherwise
-	// the only other one is replaced, or with Grow all others are added.
+	// Rejoin are removed and added again, or with Grow all others are added.
 	Rebuild, Grow bool
+	Rejoin        []string
 	// LeftOut has the others if an earlier rebuild has left out all of them. Outlived says that they have nothing of their own.
 	LeftOut  []LeftOut
 	Outlived bool
@@ -42,6 +43,9 @@ func (w Way) Commands() (all []lab.Advice) {
 	}
 	if w.Grow {
 		return append(all, lab.Etcdrill("member", "grow", strconv.Itoa(w.Size()), "--with", strings.Join(w.Others, ",")))
+	}
+	if len(w.Rejoin) > 1 {
+		return append(all, lab.Etcdrill("member", "repair", "--member", strings.Join(w.Rejoin, ","), "--force"))
 	}
 	return append(all, lab.Etcdrill("member", "replace", w.Others[0], "--with", w.Others[0], "--force"))
 }
@@ -69,10 +73,17 @@ func (p *Planner) ListWays(split survey.Split) (ways []Way) {
 		}
 		way := Way{Keep: side.Hosts, Others: split.Others(i), Empty: written <= 1, Stop: running, Rebuild: true, Members: side.Members}
 		way.LeftOut, way.Outlived = p.findLeftOut(side, way.Others)
-		isOneEmptyStray := way.Empty && len(way.Others) == 1 && side.Serves
-		way.Grow = (len(way.LeftOut) > 0 || isOneEmptyStray) && p.canGrow(side)
+		goesOn := p.canGoOnServing(side, split)
+		way.Grow = (len(way.LeftOut) > 0 || goesOn) && p.canGrow(side)
 		listsOther := side.Listed > len(side.Hosts)
-		if way.Grow || side.HasQuorum() && len(way.Others) == 1 && listsOther && !p.needsRebuild(side) { // its clients need not wait
+		switch {
+		case way.Grow:
+		case side.HasQuorum() && len(way.Others) == 1 && listsOther && !p.needsRebuild(side):
+			way.Rejoin = way.Others
+		case goesOn:
+			way.Rejoin = p.findRejoining(side, way.Others)
+		}
+		if way.Grow || way.Rejoin != nil { // Its clients need not wait.
 			way.Stop = without(running, side.Hosts...)
 			way.Start = side.Stopped
 			way.Rebuild = false
@@ -87,6 +98,36 @@ func (p *Planner) ListWays(split survey.Split) (ways []Way) {
 		}
 	}
 	return append(ways, lesser...)
+}
+
+// canGoOnServing tells that a side serves, and that the clients of the other sides can simply move to it. Otherwise a rebuild must raise
+// the revision, so that their watches end and they list again.
+func (p *Planner) canGoOnServing(side survey.Side, split survey.Split) bool {
+	needsNewRevision := func(other survey.Side) bool {
+		isOther := !slices.Equal(other.Hosts, side.Hosts)
+		return isOther && !other.IsEmpty() && (p.HasKubernetes || other.Revision > side.Revision)
+	}
+	return side.Serves && side.HasQuorum() && !slices.ContainsFunc(split.Sides, needsNewRevision)
+}
+
+// findRejoining finds the hosts of all members that a sound side lacks. It returns nil unless they are several, and include the others.
+func (p *Planner) findRejoining(side survey.Side, others []string) (hosts []string) {
+	for _, m := range side.Members {
+		if slices.ContainsFunc(p.Records.Named(side.Hosts...), func(r *survey.Record) bool { return r.Member == m.HexID() }) {
+			continue
+		}
+		at := p.Records.Where(func(r *survey.Record) bool { return r.Unread == nil && address.SharePort(m.PeerURLs, r.PeerURLs[:1]) })
+		isRemovable := m.Started() && !p.mustStay(m.HexID(), p.Records.Find(side.Newest))
+		if len(at) != 1 || !isRemovable {
+			return nil
+		}
+		hosts = append(hosts, at[0].Name)
+	}
+	hasLearner := slices.ContainsFunc(side.Members, func(m etcd.Listed) bool { return m.Learner })
+	if len(hosts) < 2 || len(without(others, hosts...)) > 0 || hasLearner || !p.isSound(side) {
+		return nil
+	}
+	return hosts
 }
 
 // needsRebuild tells that a side could not let one member rejoin: it lacks another one too, has one that is not sound, or lists

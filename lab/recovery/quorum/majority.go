@@ -68,7 +68,7 @@ func (s *StartMajority) Steps(e *lab.Env) ([]operation.Step, error) {
 		Name:     "start " + control.JoinNames(asleep),
 		Details:  s.Decided.Found,
 		Restarts: have,
-		Forecast: &operation.Forecast{Voters: len(have), Up: len(have)},
+		Acts:     s.Decided.ListActs(),
 		Limit:    kube.RestartLimit,
 		Before:   same,
 		Do:       func(ctx context.Context, e *lab.Env) error { return startBest(ctx, e, asleep, have, s.Decided) },

@@ -57,6 +57,7 @@ func (s *SaveSurvivor) Steps(e *lab.Env) ([]operation.Step, error) {
 		GivesUp:   d.DescribeLoss(),
 		NoUndo:    d.NoUndo,
 		Limit:     limit,
+		Acts:      []lab.Act{lab.ActOn(lab.VerbSave, m)},
 		IsScratch: true,
 		Before: func(ctx context.Context, e *lab.Env) error {
 			is, err := datadir.StoredIdentities(ctx, m, m.Etcd.DataDir)

@@ -23,7 +23,7 @@ type PeerURLs struct {
 }
 
 // Decide finds the members by their old URLs.
-func (p *PeerURLs) Decide(ctx context.Context, e *lab.Env, _ *survey.Reader) error {
+func (p *PeerURLs) Decide(ctx context.Context, e *lab.Env, reader *survey.Reader) error {
 	list, err := p.readList(ctx, e)
 	if err != nil {
 		return err
@@ -36,7 +36,7 @@ func (p *PeerURLs) Decide(ctx context.Context, e *lab.Env, _ *survey.Reader) err
 		}
 		p.Members = append(p.Members, list.Members[at].ID)
 	}
-	return nil
+	return reader.Read(ctx, survey.Quorum) // Its acts need one.
 }
 
 // Steps has one step for each member.
@@ -45,6 +45,7 @@ func (p *PeerURLs) Steps(*lab.Env) (steps []operation.Step, err error) {
 		change := p.Changes[i]
 		steps = append(steps, operation.Step{
 			Name:   fmt.Sprintf("list %s at %s instead of %s", change.Node, change.New, change.Old),
+			Acts:   []lab.Act{{Verb: lab.VerbSetPeerURL, Members: []string{change.Node}, ID: etcd.HexID(id), Args: []string{change.New}}},
 			Do:     func(ctx context.Context, e *lab.Env) error { return p.update(ctx, e, id, change.New) },
 			Verify: func(ctx context.Context, e *lab.Env) error { return p.verify(ctx, e, id, change.New) },
 			Undo:   func(ctx context.Context, e *lab.Env) error { return p.update(ctx, e, id, change.Old) },

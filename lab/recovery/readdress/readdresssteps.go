@@ -22,7 +22,6 @@ func (r *Readdress) Steps(e *lab.Env) ([]operation.Step, error) {
 	if len(d.Changes) == 0 {
 		return nil, nil
 	}
-	forecast := &operation.Forecast{Voters: len(d.Members), Up: len(d.Members)}
 	var details []string
 	for _, c := range d.Changes {
 		details = append(details, fmt.Sprintf("%s: %s became %s", address.Whose(c), c.Old, c.New))
@@ -46,6 +45,9 @@ func (r *Readdress) Steps(e *lab.Env) ([]operation.Step, error) {
 		}),
 		Undo: forget,
 	}}
+	if d.Majority == nil { // The members that have moved come back by themselves.
+		steps[0].Acts = []lab.Act{lab.NewAct(lab.VerbStart, d.Members...)}
+	}
 	renewed := []string{}
 	for _, h := range d.Hosts {
 		for _, c := range h.Certificates {
@@ -90,11 +92,11 @@ func (r *Readdress) Steps(e *lab.Env) ([]operation.Step, error) {
 		}
 		moved := slices.ContainsFunc(d.Changes, func(c address.Change) bool { return c.Node == m.Name })
 		if moved || len(r.of(m).Files) > 0 {
-			steps = append(steps, r.moveStep(m, forecast))
+			steps = append(steps, r.moveStep(m))
 		}
 	}
 	if e.Spec.Kube.ControlPlanes > 0 {
-		steps = append(steps, operation.Step{Name: "tell Kubernetes the new addresses", Limit: kube.RestartLimit, Forecast: forecast,
+		steps = append(steps, operation.Step{Name: "tell Kubernetes the new addresses", Limit: kube.RestartLimit,
 			Do: r.tellKubernetes,
 			Undo: func(ctx context.Context, e *lab.Env) error {
 				bound, cancel := context.WithTimeout(ctx, e.Spec.Long(control.BootLimit))
@@ -106,7 +108,7 @@ func (r *Readdress) Steps(e *lab.Env) ([]operation.Step, error) {
 			}})
 	}
 	steps = append(steps, operation.Step{
-		Name: "use the new addresses alone", Limit: kube.RestartLimit + state.ReportLimit, Forecast: forecast,
+		Name: "use the new addresses alone", Limit: kube.RestartLimit + state.ReportLimit,
 		Do: func(ctx context.Context, e *lab.Env) error {
 			if err := relocate(e.Cluster, d.Changes); err != nil {
 				return err
@@ -167,13 +169,14 @@ func (r *Readdress) startSteps(e *lab.Env) ([]operation.Step, error) {
 		return nil, err
 	}
 	return append([]operation.Step{{
-		Name:   "stop the members, which have no quorum",
-		Stops:  running,
-		Holds:  all,
-		Limit:  kube.RestartLimit,
-		Do:     func(ctx context.Context, e *lab.Env) error { return control.Stop(ctx, e, all) },
-		Verify: func(ctx context.Context, _ *lab.Env) error { return control.VerifyStopped(ctx, all) },
-		Undo:   func(ctx context.Context, e *lab.Env) error { return control.Start(ctx, e, running) },
+		Name:       "stop the members, which have no quorum",
+		Stops:      running,
+		Acts:       []lab.Act{lab.ActOn(lab.VerbStop, all...)},
+		Interrupts: true,
+		Limit:      kube.RestartLimit,
+		Do:         func(ctx context.Context, e *lab.Env) error { return control.Stop(ctx, e, all) },
+		Verify:     func(ctx context.Context, _ *lab.Env) error { return control.VerifyStopped(ctx, all) },
+		Undo:       func(ctx context.Context, e *lab.Env) error { return control.Start(ctx, e, running) },
 	}}, steps...), nil
 }
 
@@ -199,7 +202,7 @@ func (r *Readdress) files(m *lab.Node) []string {
 }
 
 // moveStep gives a host the new addresses in its settings, and tells the cluster where its member is.
-func (r *Readdress) moveStep(m *lab.Node, forecast *operation.Forecast) operation.Step {
+func (r *Readdress) moveStep(m *lab.Node) operation.Step {
 	member := slices.Contains(r.Decided.Members, m.Name)
 	peer := slices.IndexFunc(r.Decided.Peers, func(p PeerChange) bool { return p.Node == m.Name })
 	list := func(ctx context.Context, e *lab.Env, url func(PeerChange) string) error {
@@ -236,8 +239,10 @@ func (r *Readdress) moveStep(m *lab.Node, forecast *operation.Forecast) operatio
 		restarts = append(restarts, m)
 	}
 	return operation.Step{
-		Name: "give " + m.Name + " the new addresses", Details: r.of(m).Files, Limit: control.LargeDataLimit, Forecast: forecast,
-		Restarts: restarts,
+		Name: "give " + m.Name + " the new addresses", Details: r.of(m).Files, Limit: control.LargeDataLimit,
+		Acts:       []lab.Act{lab.ActOn(lab.VerbRestart, restarts...), lab.NewAct(lab.VerbAwait)},
+		Interrupts: true, // if a member is missing
+		Restarts:   restarts,
 		Do: func(ctx context.Context, e *lab.Env) error {
 			err := move(ctx, e, true, func() error {
 				for _, file := range r.files(m) {

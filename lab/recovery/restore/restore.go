@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/etcdrill/etcdrill/lab"
+	"github.com/etcdrill/etcdrill/lab/base/address"
 	"github.com/etcdrill/etcdrill/lab/cluster/inspect/survey"
 	"github.com/etcdrill/etcdrill/lab/data/backup"
 	"github.com/etcdrill/etcdrill/lab/data/history"
@@ -324,10 +325,14 @@ func (r *Restore) newJoin(e *lab.Env) settings.Join {
 	return j
 }
 
-// peerURL is the peer URL of a restored member. A single member may have a URL that
-// others can't reach.
+// peerURL is the peer URL of a restored member. A single member may have a URL that others can't reach. The member list has
+// localhost after a restore with etcdutl's defaults, and the member's own settings are right then.
 func (r *Restore) peerURL(e *lab.Env, m *lab.Node) string {
-	if len(r.targets(e)) == 1 {
+	advertised := m.Etcd.Started["initial-advertise-peer-urls"]
+	switch {
+	case advertised != "" && !address.IsLocalURL(advertised) && address.IsLocalURL(m.Etcd.PeerURL):
+		return settings.OuterPeerURL(m)
+	case len(r.targets(e)) == 1:
 		return settings.AdvertisedPeerURL(e.Spec, m)
 	}
 	return m.Etcd.PeerURL

@@ -36,15 +36,16 @@ func (r *Restore) Steps(e *lab.Env) ([]operation.Step, error) {
 	here := control.JoinNames(targets)
 	stopped := func(ctx context.Context, _ *lab.Env) error { return control.VerifyStopped(ctx, all) }
 	stop := operation.Step{
-		Name:    r.StopStep(e),
-		Details: d.Changes,
-		Advice:  []lab.Message{r.referToDiff()},
-		Stops:   ran,
-		Holds:   slices.Concat(all, r.learners),
-		Before:  operation.Together(r.verifyStillDown, r.verifyAt(Untouched)),
-		Do:      func(ctx context.Context, e *lab.Env) error { return control.StopIfAllAnswer(ctx, e, all) },
-		Verify:  stopped,
-		Undo:    func(ctx context.Context, e *lab.Env) error { return r.startOldMembers(ctx, e, ran) },
+		Name:       r.StopStep(e),
+		Details:    d.Changes,
+		Advice:     []lab.Message{r.referToDiff()},
+		Stops:      ran,
+		Acts:       []lab.Act{lab.ActOn(lab.VerbStop, all...)},
+		Interrupts: true,
+		Before:     operation.Together(r.verifyStillDown, r.verifyAt(Untouched)),
+		Do:         func(ctx context.Context, e *lab.Env) error { return control.StopIfAllAnswer(ctx, e, all) },
+		Verify:     stopped,
+		Undo:       func(ctx context.Context, e *lab.Env) error { return r.startOldMembers(ctx, e, ran) },
 	}
 	stop.Restarts = r.selectNodes(e, func(p state.Node) bool { return p.Ran && p.Old.HasData() })
 	upload := operation.Step{
@@ -76,6 +77,7 @@ func (r *Restore) Steps(e *lab.Env) ([]operation.Step, error) {
 		},
 		{
 			Name:    "replace the data of " + control.JoinNames(all) + " (the old data is kept)",
+			Acts:    []lab.Act{lab.ActOn(lab.VerbSetAside, all...), lab.ActOn(lab.VerbRestore, targets...)},
 			GivesUp: r.describeLoss(),
 			NoUndo:  r.noUndo,
 			Before:  operation.Chain(stopped, r.verifyAt(swapping, r.verifyNoNewWrites)),
@@ -92,9 +94,9 @@ func (r *Restore) Steps(e *lab.Env) ([]operation.Step, error) {
 			Undo:   operation.ForEach(all, r.restoreConfig),
 		},
 		{
-			Name:     r.startStep(e),
-			Forecast: &operation.Forecast{Voters: len(targets), Up: len(targets)},
-			Before:   r.verifyAt(swapped),
+			Name:   r.startStep(e),
+			Acts:   []lab.Act{lab.ActOn(lab.VerbStart, targets...), lab.NewAct(lab.VerbAwait)},
+			Before: r.verifyAt(swapped),
 			Do: func(ctx context.Context, e *lab.Env) error {
 				if err := r.changeLogin(e); err != nil {
 					return err
@@ -121,9 +123,11 @@ func (r *Restore) Steps(e *lab.Env) ([]operation.Step, error) {
 	for _, m := range r.learners {
 		steps = append(steps, operation.Step{
 			Name: "add " + m.Name + " as a learner",
+			Acts: []lab.Act{lab.ActOn(lab.VerbAddLearner, m)},
 			Do:   func(ctx context.Context, e *lab.Env) error { return etcd.AddMember(ctx, e, m, m.Etcd.PeerURL, true) },
 		}, operation.Step{
 			Name:  "start " + m.Name,
+			Acts:  []lab.Act{lab.ActOn(lab.VerbStart, m)},
 			Edits: func(ctx context.Context, _ *lab.Env) ([]string, error) { return etcd.PreviewJoin(ctx, m) },
 			Do:    func(ctx context.Context, e *lab.Env) error { return etcd.JoinMember(ctx, e, m) },
 		})

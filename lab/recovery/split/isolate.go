@@ -3,6 +3,7 @@ package split
 import (
 	"cmp"
 	"context"
+	"slices"
 
 	"github.com/etcdrill/etcdrill/lab"
 	"github.com/etcdrill/etcdrill/lab/cluster/inspect/survey"
@@ -40,12 +41,14 @@ func (i *Isolate) Steps(e *lab.Env) ([]operation.Step, error) {
 	var steps []operation.Step
 	if len(stopped) > 0 {
 		steps = append(steps, operation.Step{
-			Name:     "stop " + control.JoinNames(stopped),
-			Limit:    kube.RestartLimit,
-			Restarts: stopped,
-			Do:       func(ctx context.Context, e *lab.Env) error { return control.Stop(ctx, e, stopped) },
-			Verify:   func(ctx context.Context, _ *lab.Env) error { return control.VerifyStopped(ctx, stopped) },
-			Undo:     func(ctx context.Context, e *lab.Env) error { return control.Start(ctx, e, stopped) },
+			Name:       "stop " + control.JoinNames(stopped),
+			Limit:      kube.RestartLimit,
+			Acts:       []lab.Act{lab.NewAct(lab.VerbStop, i.Stop...)},
+			Interrupts: true,
+			Restarts:   stopped,
+			Do:         func(ctx context.Context, e *lab.Env) error { return control.Stop(ctx, e, stopped) },
+			Verify:     func(ctx context.Context, _ *lab.Env) error { return control.VerifyStopped(ctx, stopped) },
+			Undo:       func(ctx context.Context, e *lab.Env) error { return control.Start(ctx, e, stopped) },
 		})
 	}
 	if len(empty) > 0 {
@@ -64,12 +67,15 @@ func (i *Isolate) Steps(e *lab.Env) ([]operation.Step, error) {
 		})
 	}
 	if len(started) > 0 {
+		others := slices.DeleteFunc(e.Names(), func(name string) bool { return slices.Contains(i.Start, name) })
 		steps = append(steps, operation.Step{
-			Name:     "start " + control.JoinNames(started),
-			Limit:    kube.RestartLimit,
-			Restarts: started,
-			Do:       func(ctx context.Context, e *lab.Env) error { return control.Start(ctx, e, started) },
-			Undo:     func(ctx context.Context, e *lab.Env) error { return control.Stop(ctx, e, started) },
+			Name:       "start " + control.JoinNames(started),
+			Limit:      kube.RestartLimit,
+			Acts:       []lab.Act{lab.NewAct(lab.VerbGiveUp, others...), lab.NewAct(lab.VerbStart, i.Start...)},
+			Interrupts: true,
+			Restarts:   started,
+			Do:         func(ctx context.Context, e *lab.Env) error { return control.Start(ctx, e, started) },
+			Undo:       func(ctx context.Context, e *lab.Env) error { return control.Stop(ctx, e, started) },
 		})
 	}
 	return steps, nil

@@ -49,6 +49,8 @@ func (k *KeepSide) Operation() string {
 		return "recover-quorum"
 	case k.side.Grow:
 		return "grow"
+	case len(k.side.Rejoin) > 1:
+		return "repair"
 	}
 	return "replace"
 }
@@ -69,6 +71,9 @@ func (k *KeepSide) PlanOn(ctx context.Context, reader *survey.Reader) (offered g
 		err = &gate.OutdatedError{}
 	}
 	last := "replace " + strings.Join(k.side.Others, ", ") + " on its own host"
+	if len(k.side.Rejoin) > 1 {
+		last = "set the old data of " + strings.Join(k.side.Rejoin, ", ") + " aside, and let each join again"
+	}
 	if k.side.Grow {
 		last = "set the old data of " + strings.Join(k.side.Others, ", ") + " aside, and add each host to the cluster"
 	}
@@ -135,7 +140,7 @@ func (k *KeepSide) checkLogin(ctx context.Context, e *lab.Env) error {
 
 // checkRejoins refuses what the second part would refuse, when the first one has already stopped members.
 func (k *KeepSide) checkRejoins(ctx context.Context, reader *survey.Reader) error {
-	demands := decide.DemandJoins(reader.Records.Named(k.side.Others...), reader.Records.Named(k.Keep...))
+	demands := decide.DemandJoins(reader.Records.Named(slices.Concat(k.side.Others, k.side.Rejoin)...), reader.Records.Named(k.Keep...))
 	for _, r := range reader.Records.Named(k.side.Start...) {
 		demands[r] = survey.Demand{}
 	}
@@ -203,9 +208,13 @@ func (k *KeepSide) rejoin(ctx context.Context, permit gate.Permit) error {
 		return operation.RunPart(ctx, permit, k.Operation(), grow, options)
 	}
 	if !k.side.Rebuild {
-		other := lab.Selector{Text: k.side.Others[0]}
-		options.Planned = func(string, []operation.Step) error { return nil } // it gives up only that member's data
-		return operation.RunPart(ctx, permit, k.Operation(), &members.Replace{Member: other, With: other, Force: true}, options)
+		others := lab.Selector{Text: strings.Join(k.side.Rejoin, ",")}
+		options.Planned = func(string, []operation.Step) error { return nil } // It gives up only their data.
+		var rejoin operation.Operation = &members.Replace{Member: others, With: others, Force: true}
+		if len(k.side.Rejoin) > 1 {
+			rejoin = &members.Repair{Member: others, Force: true}
+		}
+		return operation.RunPart(ctx, permit, k.Operation(), rejoin, options)
 	}
 
 	rebuild := &quorum.RecoverQuorum{Member: lab.Selector{Text: strings.Join(k.side.Keep, ",")}}

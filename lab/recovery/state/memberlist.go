@@ -4,7 +4,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/etcdrill/etcdrill/lab/cluster/operation"
+	"github.com/etcdrill/etcdrill/lab/cluster/inspect/harm"
 	"github.com/etcdrill/etcdrill/lab/etcd"
 )
 
@@ -62,8 +62,8 @@ func (r MemberList) WithoutMember(name string) MemberList {
 	return slices.DeleteFunc(slices.Clone(r), func(x Member) bool { return x.Name == name })
 }
 
-func (r MemberList) Forecast() *operation.Forecast {
-	f := &operation.Forecast{}
+func (r MemberList) Forecast() *harm.Forecast {
+	f := &harm.Forecast{}
 	for _, x := range r {
 		switch {
 		case x.Learner:

@@ -10,6 +10,7 @@ import (
 
 	"github.com/etcdrill/etcdrill/cmd/etcdrill/internal/cli"
 	"github.com/etcdrill/etcdrill/lab"
+	"github.com/etcdrill/etcdrill/lab/cluster/inspect/harm"
 	"github.com/etcdrill/etcdrill/lab/cluster/operation"
 )
 
@@ -83,8 +84,8 @@ func (s situation) working() []string {
 	})
 }
 
-func (s situation) forecast() operation.Forecast {
-	return operation.Forecast{Voters: len(s.voters()), Up: len(s.working()), Learners: len(s.members()) - len(s.voters())}
+func (s situation) forecast() harm.Forecast {
+	return harm.Forecast{Voters: len(s.voters()), Up: len(s.working()), Learners: len(s.members()) - len(s.voters())}
 }
 
 // findQuorumLoss names the fewest members whose loss loses the quorum now, the leader first. It is

@@ -83,12 +83,13 @@ type Server struct {
 	PodLogs   string // directory below /var/log/pods
 	Container string // ID of its container
 	// Docker is the name of its container, if Docker has told it. RunsContainer says that its unit makes one at each start.
-	Docker        string
-	RunsContainer bool
-	OwnNetwork    bool `json:",omitempty"` // see Network
-	SharesHost    bool `json:",omitempty"` // other containers of its host are members of its cluster
-	BuiltIn       bool `json:",omitempty"` // it is a part of a program that etcdrill does not know
-	Enabled       bool `json:",omitempty"` // its unit starts when the host boots
+	Docker           string
+	RunsContainer    bool
+	HasRivalManifest bool `json:",omitempty"` // see Manifest.IsRivalOf
+	OwnNetwork       bool `json:",omitempty"` // see Network
+	SharesHost       bool `json:",omitempty"` // other containers of its host are members of its cluster
+	BuiltIn          bool `json:",omitempty"` // it is a part of a program that etcdrill does not know
+	Enabled          bool `json:",omitempty"` // its unit starts when the host boots
 
 	Boot         Boot          `json:",omitempty"`
 	HidingDropIn *HidingDropIn `json:",omitempty"` // see ReadDetails

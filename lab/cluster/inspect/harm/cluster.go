@@ -45,7 +45,6 @@ func Of(s *survey.Cluster) Cluster {
 	c := Cluster{Serves: s.Serves || len(s.List.Members) > 0, PutsBack: true}
 	if s.Split.Separate { // Within one cluster, a plan compares the logs. They tell more than the databases.
 		c.Split = &s.Split
-		c.Serves = false
 	}
 	for _, r := range s.Records {
 		c.Members = append(c.Members, Member{Record: r, Host: r.Name, Down: !r.Answer.Status.Up, Absent: r.Unread != nil})

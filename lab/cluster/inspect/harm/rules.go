@@ -24,7 +24,7 @@ func (s *state) check(act lab.Act, targets []*member) []Harm {
 	case lab.VerbRejoin:
 		return slices.Concat(checkStop(targets), s.checkRejoin(targets))
 	case lab.VerbCompact, lab.VerbDisarm:
-		return slices.Concat(s.requireQuorum(act.Host()), s.checkAlarms())
+		return slices.Concat(s.requireQuorum(act.Host()), s.checkAlarms(act))
 	case lab.VerbSetPeerURL:
 		return slices.Concat(s.requireQuorum(act.Through), s.checkUnblocking())
 	case lab.VerbAddLearner, lab.VerbPromote, lab.VerbRemoveMember:
@@ -35,7 +35,7 @@ func (s *state) check(act lab.Act, targets []*member) []Harm {
 
 func checkStop(targets []*member) (harms []Harm) {
 	for _, m := range targets {
-		if m.volatile && m.active && !m.saved {
+		if m.volatile && m.active && !m.saved && !m.givenUp {
 			harms = append(harms, m.explainVolatile())
 		}
 	}
@@ -94,7 +94,7 @@ func (s *state) checkPause(m *member) []Harm {
 
 // checkRestore finds data that nobody has compared with what is restored. A save doesn't help, because the restore doesn't read it.
 func (s *state) checkRestore() (harms []Harm) {
-	for _, m := range s.where(func(m *member) bool { return m.volatile && !m.givenUp }) {
+	for _, m := range s.where(func(m *member) bool { return m.volatile }) {
 		harms = append(harms, m.explainVolatile())
 	}
 	if len(s.Unread) > 0 {
@@ -134,9 +134,9 @@ func (s *state) requireQuorum(through string) []Harm {
 	return nil
 }
 
-func (s *state) checkAlarms() []Harm {
+func (s *state) checkAlarms(act lab.Act) []Harm {
 	alarmed := s.where(func(m *member) bool { return m.HasCorruptAlarm() })
-	if len(alarmed) == 0 || s.has(func(m *member) bool { return m.replaced }) {
+	if len(alarmed) == 0 || act.Object == lab.ObjectEqualData {
 		return nil
 	}
 	what := "hide whose data is right: a compaction removes the history by which the members are compared, and disarming ends all alarms"

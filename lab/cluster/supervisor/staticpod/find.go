@@ -50,7 +50,9 @@ func addManifest(r *found.Reader, m found.Manifest, began found.Command) {
 		}
 	}
 	r.ReadSettings(s, began)
+	s.HasRivalManifest = slices.ContainsFunc(r.Host.Manifests, m.IsRivalOf)
 	if running := r.Add(s); running != nil && running.InPod {
+		running.HasRivalManifest = s.HasRivalManifest
 		running.KeepOnDisk(s)
 	}
 }
@@ -84,6 +86,13 @@ func (Supervisor) Describe(s *found.Server) found.Supervision {
 		Resettable: s.Manifest == kube.ManifestPath(lab.ProgramEtcd), Volatile: findVolatile(s), ControlGroup: s.Container}
 	if s.PodLogs != "" {
 		d.ControlGroup = "pod" + s.PodLogs[strings.LastIndexByte(s.PodLogs, '_')+1:]
+	}
+	if s.Manifest != "" && !d.Resettable && s.Manifest != kube.ParkedManifest {
+		usual := kube.ManifestPath(lab.ProgramEtcd)
+		d.Restriction = found.RequestsOnly("its manifest is " + s.Manifest + ", and etcdrill stops and starts only " + usual)
+	}
+	if s.HasRivalManifest {
+		d.Restriction = found.RequestsOnly("several manifests define its Pod, so the kubelet would start another one. doctor says which to keep")
 	}
 	if s.Manifest == "" {
 		d.Title = fmt.Sprintf("container %.12s", s.Container)

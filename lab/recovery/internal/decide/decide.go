@@ -22,7 +22,7 @@ func With[T any](ctx context.Context, reader *survey.Reader, choose func(*plan.P
 	if err := recallRebuilds(reader); err != nil {
 		return *new(T), err
 	}
-	p := &plan.Planner{Cluster: reader.Cluster, Token: state.NewToken()}
+	p := &plan.Planner{Cluster: reader.Cluster, Token: state.NewToken(), HasKubernetes: e.Spec.Kube.ControlPlanes > 0}
 	err := reader.Supply(ctx, func() {
 		p.Notes = nil
 		decision, refusal = choose(p)
