@@ -67,6 +67,9 @@ func Etcdrill(args ...string) Advice {
 	return Advice{Place: PlaceCluster, Argv: []string{"etcdrill"}}.With(args...)
 }
 
+// EtcdrillHere returns a command of ours that needs no further flags.
+func EtcdrillHere(args ...string) Advice { return Here(Etcdrill(args...).String()) }
+
 // Etcdrill returns a command that names the cluster, even if that is a lab.
 func (c *Cluster) Etcdrill(args ...string) Advice {
 	if flags := c.Spec.Target().Flags; len(flags) > 0 {

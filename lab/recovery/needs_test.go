@@ -2,7 +2,6 @@ package recovery_test
 
 import (
 	"net"
-	"os"
 	"path/filepath"
 	"testing"
 
@@ -23,7 +22,7 @@ func TestMemberStaysIfItsEtcdCouldNotJoinAgain(t *testing.T) {
 	m3 := b.Nodes[2]
 	testenv.Must(t, m3.Etcd.Stop(t.Context()))
 	m3.Etcd.Bin = t.TempDir()
-	testenv.Must(t, os.WriteFile(filepath.Join(m3.Etcd.Bin, "etcd"), []byte("#!/bin/sh\necho etcd Version: 3.4.23\n"), 0o700))
+	testenv.Must(t, testenv.WriteProgram(filepath.Join(m3.Etcd.Bin, "etcd"), []byte("#!/bin/sh\necho etcd Version: 3.4.23\n"), 0o700))
 	b.takePort(m3)
 
 	for name, op := range map[string]operation.Operation{

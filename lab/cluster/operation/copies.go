@@ -49,7 +49,7 @@ func (c Copy) AdviseUse(cluster *lab.Cluster) []lab.Advice {
 		return []lab.Advice{cluster.Etcdrill("restore", c.Path, "--force", "--foreign")}
 	case c.Node == "":
 		salvaged := Copy{Path: c.Path + SnapshotExt}
-		return append([]lab.Advice{lab.Here(lab.Quote([]string{"etcdrill", "salvage", c.Path, "--save", salvaged.Path}))},
+		return append([]lab.Advice{lab.EtcdrillHere("salvage", c.Path, "--save", salvaged.Path)},
 			salvaged.AdviseUse(cluster)...)
 	case c.IsSnapshot():
 		return []lab.Advice{cluster.Etcdrill("restore", path.Base(c.Path), "--from", c.Node, "--force", "--foreign")}

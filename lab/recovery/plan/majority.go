@@ -174,7 +174,7 @@ func ExplainPartition(members survey.Records) error {
 				continue
 			}
 			lines = append(lines, l.Describe(r.Name))
-			isNetwork = isNetwork && slices.Contains([]survey.Layer{survey.LayerName, survey.LayerRoute, survey.LayerPort}, l.Failed)
+			isNetwork = isNetwork && l.IsOfNetwork()
 		}
 	}
 	if len(lines) == 0 {

@@ -213,7 +213,7 @@ func (p *Planner) KeepSide(keep []string) (Side, error) {
 		d, err = p.rebuildSide(d)
 	} else {
 		_, err = p.findConnected(p.Records.Named(d.Keep...), len(d.Keep))
-		err = cmp.Or(err, checkRejoin(d.Members, p.Records.Find(d.Others[0])))
+		err = cmp.Or(err, checkRejoin(d.Members, p.Records.Find(d.Others[0])), p.refuseUnreachable(d.Way))
 	}
 	if err != nil {
 		return d, err
@@ -266,6 +266,26 @@ func checkRejoin(list []etcd.Listed, stray *survey.Record) error {
 			return lab.Failf("%s could not join again, because member %s is a learner. Promote or remove that first", stray.Name, m.HexID())
 		case !m.Started():
 			return lab.Failf("%s could not join again, because member %s has never started. Remove that first", stray.Name, m.HexID())
+		}
+	}
+	return nil
+}
+
+// refuseUnreachable refuses, before the others are stopped, a network across which they could not be added. Links that fail only
+// because the sides are different clusters will work.
+func (p *Planner) refuseUnreachable(way Way) error {
+	if !way.Grow {
+		return nil
+	}
+	members := p.Records.Named(slices.Concat(way.Keep, way.Others)...)
+	if err := p.Require(survey.Links, members...); err != nil {
+		return err
+	}
+	for _, r := range members {
+		for _, l := range r.BrokenLinks() {
+			if l.IsOfNetwork() && !l.IsLocal && members.Find(l.To) != nil {
+				return lab.Failf("%s, so the sides could not become one cluster. Fix the network or the firewall first", l.Describe(r.Name))
+			}
 		}
 	}
 	return nil

@@ -43,5 +43,5 @@ func (o *obstacles) checkAsClient(ctx context.Context, e *lab.Env, releases map[
 		}
 	}
 	e.Note("", "not checked: the members' files, which can also block an upgrade. With ssh, `%s` checks them",
-		lab.Here(lab.Quote([]string{"etcdrill", "upgrade", "--to", will, "--dry-run", "--inventory", "FILE"})))
+		lab.EtcdrillHere("upgrade", "--to", will, "--dry-run", "--inventory", "FILE"))
 }

@@ -39,7 +39,7 @@ func topics() []topic {
 		{"damaged", "Damaged files, and going back in time", nil},
 		{"deleted", "Bring back deleted keys and namespaces", nil},
 		{"moving", "Replace members, move and upgrade a cluster", nil},
-		{"maintenance", "Defragment, and clear NOSPACE, also from cron", []string{"defrag", "nospace", "cron"}},
+		{"maintenance", "Defragment, and clear NOSPACE, also from cron", []string{"defragment", "nospace", "cron"}},
 		{"backups", "Save, test and restore snapshots and backups", nil},
 		{"nightly", "Test backups every night, with alerts and a history", nil},
 		{"hosts", "Reach your cluster: ssh, logins, confirmation codes", nil},

@@ -59,7 +59,7 @@ func (c *cluster) listBrokenLinks() (broken []brokenLink) {
 }
 
 func (l brokenLink) isOfNetwork() bool {
-	return l.Instead == "" && slices.Contains([]survey.Layer{survey.LayerName, survey.LayerRoute, survey.LayerPort}, l.Failed)
+	return l.Instead == "" && l.IsOfNetwork()
 }
 
 // culprit is the host whose member needs the fix.

@@ -3,6 +3,7 @@ package diagnosis
 import (
 	"fmt"
 	"path"
+	"slices"
 
 	"github.com/etcdrill/etcdrill/lab"
 )
@@ -39,7 +40,8 @@ func explainDisk(s server) []Finding {
 func (c *cluster) explainAlarms() []Finding {
 	var out []Finding
 	seen := map[string]bool{}
-	for _, s := range c.servers {
+	serving := slices.DeleteFunc(slices.Clone(c.servers), func(s server) bool { return !c.isServingVoter(s) })
+	for _, s := range slices.Concat(serving, c.servers) { // The commands need a member with a leader.
 		for _, a := range s.Answer.Status.Alarms {
 			if seen[a] {
 				continue

@@ -45,6 +45,9 @@ func (l Link) Describe(from string) string {
 	return strings.TrimSuffix(fmt.Sprintf("%s can't reach %s at %s: %s", from, l.To, l.URL, l.Why), ": ")
 }
 
+// IsOfNetwork tells that the link fails before it reaches any etcd.
+func (l Link) IsOfNetwork() bool { return l.Failed == LayerName || l.Failed == LayerRoute || l.Failed == LayerPort }
+
 // LeadsElsewhere tells that the link fails at a URL at which the peer could never be reached: another member's, or the caller's own.
 func (l Link) LeadsElsewhere() bool { return l.Failed == LayerMember || l.IsLocal }
 
