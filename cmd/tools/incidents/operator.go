@@ -58,6 +58,25 @@ func (o *operator) repeatRecover(ctx context.Context, stopsAt func(plan) bool) p
 	return plan{}
 }
 
+// endUnfinished is for an operator who has given up. An operation that is still unfinished must be possible to abandon.
+func (o *operator) endUnfinished(ctx context.Context) {
+	isUnfinished := func() bool {
+		defer o.returnTo(o.latest, o.login)
+		return o.runWithLogin(ctx, plan{}, o.withTarget("recover", "--dry-run")).says("an operation was interrupted")
+	}
+	if o.latest.exit == 0 || o.isOver(ctx) || !isUnfinished() {
+		return
+	}
+	for _, p := range o.runWithLogin(ctx, plan{}, o.withTarget("rollback", "--abandon")).listPlans() {
+		o.run(ctx, p, nil)
+	}
+	if isUnfinished() {
+		o.add(harmful.because("an operation is left that can't be ended"))
+		return
+	}
+	o.repeatRecover(ctx, nil)
+}
+
 // runWithLogin repeats a command with each part of the login that its screen asks for.
 func (o *operator) runWithLogin(ctx context.Context, p plan, args []string) screen {
 	for {

@@ -48,6 +48,7 @@ func (s *scene) judgeOperator(ctx context.Context) verdict {
 	} else {
 		s.act.play(o, ctx)
 	}
+	o.endUnfinished(ctx)
 	r.add(r.latest.judgeEnd())
 	if r.latest.exit == 0 && !r.isOver(ctx) {
 		r.add(r.restartAll(ctx))

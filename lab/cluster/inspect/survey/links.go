@@ -46,7 +46,9 @@ func (l Link) Describe(from string) string {
 }
 
 // IsOfNetwork tells that the link fails before it reaches any etcd.
-func (l Link) IsOfNetwork() bool { return l.Failed == LayerName || l.Failed == LayerRoute || l.Failed == LayerPort }
+func (l Link) IsOfNetwork() bool {
+	return l.Failed == LayerName || l.Failed == LayerRoute || l.Failed == LayerPort
+}
 
 // LeadsElsewhere tells that the link fails at a URL at which the peer could never be reached: another member's, or the caller's own.
 func (l Link) LeadsElsewhere() bool { return l.Failed == LayerMember || l.IsLocal }
