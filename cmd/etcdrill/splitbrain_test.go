@@ -109,6 +109,7 @@ func TestSplitBrainKeepsLateWrites(t *testing.T) {
 	b.must("do", "stop", "m4")
 	b.must("do", "member-remove", "m4")
 	b.harm("m4", restoreByHand)
+	b.writeOn("m4") // Its higher revision calls for a rebuild.
 	advice := b.chooseSide(b.awaitAdvice("Each accepts writes"), "m1")
 	_, named, _ := strings.Cut(advice.Command, "recover-quorum --member ")
 	behind, _, _ := strings.Cut(named, ",")

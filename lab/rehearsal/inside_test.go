@@ -61,7 +61,9 @@ func TestACopyHasTheEtcdThatRunsNow(t *testing.T) {
 	for runs, want := range map[string]string{"3.6.16": "3.6.16", embedded.Version: ""} {
 		c := &Copy{voters: []string{"m1"}, Spec: lab.Spec{Etcd: "3.6.16"}}
 		c.look = []lab.Status{{Name: "m1", Up: true, Version: runs}}
-		c.takeEtcd(t.Context(), &lab.Env{Cluster: &lab.Cluster{}})
+		if err := c.takeEtcd(t.Context(), &lab.Env{Cluster: &lab.Cluster{}}); err != nil {
+			t.Fatal(err)
+		}
 		if c.Spec.Etcd != want || len(c.Notes) > 0 {
 			t.Errorf("the member runs %s: got %q, want %q. Notes: %q", runs, c.Spec.Etcd, want, c.Notes)
 		}

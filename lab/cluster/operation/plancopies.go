@@ -102,7 +102,7 @@ func findCopyObstacle(ctx context.Context, e *lab.Env, m *lab.Node, needed *int6
 
 	*needed += footprint.Bytes
 	var disk syscall.Statfs_t
-	if err := syscall.Statfs(e.HistoryDir(), &disk); err == nil && int64(disk.Bavail)*int64(disk.Bsize) < *needed {
+	if err := syscall.Statfs(e.HistoryDir(), &disk); err == nil && disk.Bavail*uint64(disk.Bsize) < uint64(*needed) {
 		return "this machine has too little free space in " + e.HistoryDir()
 	}
 	e.ExpectData(footprint.Bytes)

@@ -21,6 +21,8 @@ type Grow struct {
 
 	// Discarded are nodes whose old data a confirmed choice between the sides of a split brain gives up.
 	Discarded []string `yaml:"-" json:"-"`
+	// IsChosen says that there was such a choice, even if it gives up nothing.
+	IsChosen bool `yaml:"-" json:"-"`
 
 	Decided plan.Grow `yaml:"-"`
 }
@@ -28,7 +30,7 @@ type Grow struct {
 // Decide implements operation.Operation.
 func (g *Grow) Decide(ctx context.Context, e *lab.Env, reader *survey.Reader) (err error) {
 	g.Decided, err = decide.With(ctx, reader, func(p *plan.Planner) (plan.Grow, error) {
-		p.Discarded = g.Discarded
+		p.IsChosen = g.IsChosen
 		return p.Grow(g.To, g.With)
 	})
 	if err != nil || len(g.Decided.Join) == 0 {

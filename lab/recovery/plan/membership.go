@@ -171,11 +171,10 @@ func (p *Planner) checkVacant(was state.Cluster, r *survey.Record) error {
 		return nil
 	}
 
-	isGivenUp := slices.Contains(p.Discarded, r.Name) || p.FindRebuild(was.Cluster, r) != nil
-	if p.Split.Separate && p.Split.SideOf(r.Name) == 0 && !isGivenUp {
-		if original := p.Split.Sides[0]; original.HasQuorum() && original.Listed > len(original.Hosts) {
-			return refuseSplit(p.Split) // the cluster that would grow is the one that has left
-		}
+	isGivenUp := p.IsChosen || p.FindRebuild(was.Cluster, r) != nil
+	isOfOriginal := p.Split.Separate && p.Split.SideOf(r.Name) == 0
+	if isOfOriginal && !isGivenUp && isWholeButForStrays(p.Split.Sides[0]) {
+		return refuseSplit(p.Split) // The cluster that would grow is the one that has left.
 	}
 	p.note(r.Name, "has %s. The new member does not use it: it is kept in %s/before-%s", data, r.AsideDir, was.Token)
 	return p.Require(survey.Sides)

@@ -82,9 +82,7 @@ func (s *script) newOperation(w *world, p *plan.Planner, request plan.Request) (
 	case plan.StopRemoved:
 		return &split.Isolate{Stop: named}, p.CheckRemoved(named)
 	case plan.AddMembers:
-		if request.Force { // A side was chosen.
-			p.Discarded = named
-		}
+		p.IsChosen = request.Force
 		d, err := p.Grow(request.Size, named)
 		if slices.ContainsFunc(w.hosts, func(h host) bool { return h.cut }) { // the operation connects to all peers first
 			err = cmp.Or(err, lab.Failf("it can't reach the members"))
@@ -152,7 +150,7 @@ func (w *world) rejoin(side *plan.Side) ([]operation.Step, error) {
 	s := w.survey()
 	request := plan.Request{Action: plan.ReplaceMember, Members: side.Others, Force: true}
 	if side.Grow {
-		request = plan.Request{Action: plan.AddMembers, Members: side.Others, Size: side.Size(), Force: side.GivesUpOthers()}
+		request = plan.Request{Action: plan.AddMembers, Members: side.Others, Size: side.Size(), Force: true}
 	}
 	if len(side.Rejoin) > 1 {
 		request = plan.Request{Action: plan.RepairMembers, Members: side.Rejoin, Force: true}

@@ -24,8 +24,8 @@ type Planner struct {
 	Token string
 	// HasKubernetes says that API servers use the cluster. Only a restore makes them drop what they have cached.
 	HasKubernetes bool
-	// Discarded are hosts whose data a confirmed choice between the sides of a split brain gives up.
-	Discarded []string
+	// IsChosen says that somebody has confirmed to continue with the side of a split brain that now serves.
+	IsChosen bool
 	// Notes explain its decisions.
 	Notes []Note
 }

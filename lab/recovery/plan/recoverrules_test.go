@@ -153,16 +153,16 @@ func TestKeepingASideNamesAllThatItLoses(t *testing.T) {
 	}
 	check("a stray member is replaced", keep(newRuleCluster("up, up, foreign up"), "m1", "m2"), "stop m3 etcdrill member replace m3")
 	check("its side starts first", keep(newRuleCluster("current, current, foreign"), "m1", "m2"), "start m1,m2 etcdrill", "!do stop")
-	check("a side that serves goes on", keep(newRuleCluster("up, up, foreign up"), "m3"), "stop m1,m2 etcdrill member grow", "only on m1, m2")
+	check("a side that serves goes on", keep(newRuleCluster("up, up, foreign up"), "m3"), "only on m1, m2] on []")
 	check("also beside two strays", keep(newRuleCluster("up, up, up, foreign up, foreign up"), "m1", "m2", "m3"),
 		"stop m4,m5 etcdrill member repair --member m4,m5")
 	check("a stopped minority needs a rebuild", keep(newRuleCluster("up, up, foreign"), "m3"), "recover-quorum", "only on m1, m2")
 	inKubernetes := newRuleCluster("up, up, foreign up")
 	inKubernetes.HasKubernetes = true
-	check("so do API servers that have used another side", keep(inKubernetes, "m3"), "stop m1,m2,m3")
+	check("so do API servers that have used another side", keep(inKubernetes, "m3"), "on [m1 m2 m3]")
 	forced := newRuleCluster("up, up, forced up")
 	forced.Records[2].Config.Set("force-new-cluster", true)
-	check("and a member that would throw the others out again", keep(forced, "m3"), "stop m1,m2,m3")
+	check("and a member that would throw the others out again", keep(forced, "m3"), "on [m1 m2 m3]")
 	check("half a side", keep(newRuleCluster("up, up, foreign up"), "m1"), "not one side")
 	check("an empty side", keep(newRuleCluster("blank, blank, foreign"), "m1", "m2"), "not one side")
 	check("a damaged member", keep(newRuleCluster("current, torn-wal, foreign"), "m1", "m2"), "recover-quorum", "writes on m2, whose")

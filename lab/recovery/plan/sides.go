@@ -28,10 +28,17 @@ type Way struct {
 	Outlived bool
 	// Members is the member list of the side that is kept.
 	Members []etcd.Listed
+
+	running []string // of all sides
+	// hasLeft says that the side has left a cluster which still has its quorum. Only a confirmed choice lets such a side grow.
+	hasLeft bool
 }
 
-// Commands do it in a lab.
+// Commands do it in a lab, where no command takes the choice of a side.
 func (w Way) Commands() (all []lab.Advice) {
+	if w.Grow && w.hasLeft && len(w.LeftOut) == 0 {
+		w = Way{Keep: w.Keep, Stop: w.running, Rebuild: true}
+	}
 	if len(w.Stop) > 0 {
 		all = append(all, lab.Etcdrill("do", "stop", strings.Join(w.Stop, ",")))
 	}
@@ -72,6 +79,8 @@ func (p *Planner) ListWays(split survey.Split) (ways []Way) {
 			continue
 		}
 		way := Way{Keep: side.Hosts, Others: split.Others(i), Empty: written <= 1, Stop: running, Rebuild: true, Members: side.Members}
+		way.running = running
+		way.hasLeft = i > 0 && isWholeButForStrays(split.Sides[0])
 		way.LeftOut, way.Outlived = p.findLeftOut(side, way.Others)
 		goesOn := p.canGoOnServing(side, split)
 		way.Grow = (len(way.LeftOut) > 0 || goesOn) && p.canGrow(side)
@@ -98,6 +107,10 @@ func (p *Planner) ListWays(split survey.Split) (ways []Way) {
 		}
 	}
 	return append(ways, lesser...)
+}
+
+func isWholeButForStrays(side survey.Side) bool {
+	return side.HasQuorum() && side.Listed > len(side.Hosts)
 }
 
 // canGoOnServing tells that a side serves, and that the clients of the other sides can simply move to it. Otherwise a rebuild must raise

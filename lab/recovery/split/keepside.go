@@ -202,6 +202,7 @@ func (k *KeepSide) rejoin(ctx context.Context, permit gate.Permit) error {
 	options.Numbering = operation.Numbering{Before: k.isolating, Folded: true}
 	if k.side.Grow {
 		grow := &members.Grow{To: k.side.Size(), With: k.side.Others}
+		grow.IsChosen = true
 		if k.side.GivesUpOthers() {
 			grow.Discarded = k.side.Others
 		}

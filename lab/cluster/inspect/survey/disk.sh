@@ -3,7 +3,10 @@
 dir=$1
 until exists "$dir"; do dir=$(must dirname "$dir"); done
 must df -Pk "$dir" | sed 1d
-stat -f -c '%c %d' -- "$dir" 2>/dev/null || echo 0 0
+df -Pi "$dir" 2>/dev/null | {
+	read -r _ unit _ && read -r _ all _ free _
+	if [ "${unit-}" = Inodes ]; then echo "$all $free"; else echo 0 0; fi # macOS has other columns
+}
 measure() {
 	size=0
 	for file; do [ ! -e "$file" ] || size=$((size + $(must du -k "$file" | cut -f1))); done
