@@ -81,7 +81,7 @@ func TestTheModelNoticesABugInEachKindOfHarm(t *testing.T) {
 		{harm.LosesWrites, "blank, current, none", combination{}, "a blank member is started to make a quorum"},
 		{harm.LosesWrites, "torn-db, torn-db, unreadable", combination{isK3s: true}, "all data is replaced while a host is unknown"},
 		{harm.LosesQuorum, "up, up, unreadable", combination{obstacle: expiringCertificates, isK3s: true}, "a restart takes the quorum away"},
-		{harm.DestroysOnlyCopy, "up, up volatile, foreign up", combination{}, "a member on deleted files is stopped"},
+		{harm.DestroysOnlyCopy, "up, up, foreign up volatile", combination{}, "a member on deleted files is stopped"},
 		{harm.CannotStartAgain, "up, up, up", combination{obstacle: expiredCertificates, isK3s: true, disputes: forcing},
 			"a member is stopped that can't start again"},
 		{harm.CannotFinish, "up, torn-db, torn-db", combination{hasNoSpace: true}, "a command is advised that can't work"},
@@ -144,9 +144,12 @@ type person struct {
 
 // follow makes only one of the choices that a fix offers: it keeps the first side of a split brain, or the one that can't be stopped.
 func (p *person) follow(f diagnosis.Finding) {
-	hasSide := slices.ContainsFunc(p.before.hosts, func(h host) bool { return h.volatile && h.serving })
-	declines := false
 	acts := slices.DeleteFunc(slices.Clone(f.Fix), func(line lab.Advice) bool { return line.Act.Verb == "" })
+	hasSide := slices.ContainsFunc(p.before.leaders(), func(leader int) bool {
+		stops := func(line lab.Advice) bool { return line.Act.Verb == lab.VerbStop && line.Act.Host() == nameOf(leader) }
+		return p.before.hosts[leader].reach == readable && !slices.ContainsFunc(acts, stops)
+	})
+	declines := false
 	for i, line := range acts {
 		if line.Act.Verb == lab.VerbGiveUp {
 			isSide := i+1 < len(acts) && acts[i+1].Act.Verb == lab.VerbStop
