@@ -211,7 +211,7 @@ func TestRestoreHalfFails(t *testing.T) {
 			if !strings.Contains(strings.Join(c.Argv, " "), "df -Pk") {
 				return sound.Run(ctx, c)
 			}
-			return lab.Output{Stdout: []byte("Filesystem 1024-blocks Used Available Capacity Mounted on\n/dev/vda1 100 100 0 100% /\n")}, nil
+			return lab.Output{Stdout: []byte("/dev/vda1 100 100 0 100% /\n0 0\n0 0\n")}, nil
 		}}, "nothing was changed"},
 		"full while it is copied to": {troubled{Host: sound, full: syscall.ENOSPC}, "all steps were undone"},
 		"away while it restores":     {awayAt("etcdutl", "--data-dir"), "all steps were undone"},
