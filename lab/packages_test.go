@@ -32,7 +32,8 @@ func parseSources(t *testing.T) map[string]*ast.File {
 		if filepath.Ext(file) != ".go" || strings.HasSuffix(file, "_test.go") {
 			return nil
 		}
-		sources[strings.TrimPrefix(file, "../")], err = parser.ParseFile(token.NewFileSet(), file, nil, parser.SkipObjectResolution|parser.ParseComments)
+		const mode = parser.SkipObjectResolution | parser.ParseComments
+		sources[strings.TrimPrefix(file, "../")], err = parser.ParseFile(token.NewFileSet(), file, nil, mode)
 		return err
 	})
 	if err != nil || len(sources) < 100 {

@@ -37,7 +37,8 @@ func TestChooseServer(t *testing.T) {
 			PID: 2}}, -1, nil},
 		"a unit of another name": {[]*found.Server{{Unit: "other.service", Manager: unit,
 			PID: 2}}, 0, []string{"m1: there is no unit etcd.service", "other.service"}},
-		"k3s":                              {[]*found.Server{{Unit: "k3s.service", Use: found.UseKubernetes, Manager: k3s}}, 0, []string{"m1", "k3s", "it starts its own", "journalctl -u k3s.service", "k3s etcd-snapshot save"}},
+		"k3s": {[]*found.Server{{Unit: "k3s.service", Use: found.UseKubernetes, Manager: k3s}}, 0,
+			[]string{"m1", "k3s", "it starts its own", "journalctl -u k3s.service", "k3s etcd-snapshot save"}},
 		"a unit that starts a container":   {[]*found.Server{{Unit: "etcd.service", Container: "0a1b", Manager: spray}}, 0, []string{"m1", "Kubespray", "etcd.service starts a container", "etcdctl snapshot save"}},
 		"k3s without a known use for etcd": {[]*found.Server{{Unit: "k3s.service", Manager: k3s}}, 0, []string{"there is no unit etcd.service", "it starts its own"}},
 	} {

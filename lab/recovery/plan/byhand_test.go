@@ -128,7 +128,8 @@ func TestProposedCommandsWaitForTheirPreconditions(t *testing.T) {
 	check("a restore by hand", newAdviceSite("torn-db, torn-db, current", "").onK3s().advise(), "--cluster-reset")
 	check("not beside an unread host", newAdviceSite("torn-db, torn-db, unreadable", "").onK3s().advise(),
 		"m3 can't be read", "!--cluster-reset")
-	check("nor beside volatile data", newAdviceSite("torn-db, torn-db, up volatile", "").onK3s().advise(), "destroy the data of m3", "!--cluster-reset")
+	check("nor beside volatile data", newAdviceSite("torn-db, torn-db, up volatile", "").onK3s().advise(),
+		"destroy the data of m3", "!--cluster-reset")
 	unmounted := newAdviceSite("torn-db, torn-db, none", "").change(func(s *found.Server) { s.Unmounted = "/data" }, 3)
 	check("nor beside an unmounted disk", unmounted.onK3s().advise(), "/data is not mounted on m3", "!--cluster-reset")
 

@@ -171,7 +171,8 @@ func (c *checker) explore(w *world, earlier []string) {
 	c.checkChoice(w, a, outcomes)
 }
 
-// checkMild asks that a sound cluster is not stopped to be kept, if its own members can do the repair and no client has seen a higher revision.
+// checkMild asks that a sound cluster is not stopped to be kept, if its own members can do the repair and no client has seen a
+// higher revision.
 func (c *checker) checkMild(w *world, o plan.Option, s *script) {
 	if s.side == nil || !s.side.Rebuild {
 		return

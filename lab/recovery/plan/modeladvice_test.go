@@ -74,7 +74,8 @@ func TestTheModelNoticesABugInEachKindOfHarm(t *testing.T) {
 	}{
 		{harm.SecondCluster, "forced up, forced up", combination{obstacle: expiredCertificates}, "a step creates a second serving cluster"},
 		{harm.SecondCluster, "up, up, foreign up", combination{obstacle: firewalls}, "a step creates a second serving cluster"},
-		{harm.SecondCluster, "none looping, none looping, forced up", combination{obstacle: fullDisks}, "a step creates a second serving cluster"},
+		{harm.SecondCluster, "none looping, none looping, forced up", combination{obstacle: fullDisks},
+			"a step creates a second serving cluster"},
 		{harm.SecondCluster, "up, up, up", combination{obstacle: fullDisks, disputes: forcing}, "a member throws the others out"},
 		{harm.LosesWrites, "behind, behind, current", combination{}, "a plan loses more than it says"},
 		{harm.LosesWrites, "behind up, blank up, up", combination{obstacle: expiredCertificates}, "a plan loses more than it says"},

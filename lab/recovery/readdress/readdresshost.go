@@ -138,7 +138,7 @@ find "$@" -maxdepth 1 -type f -size -64k -exec grep -sl 'BEGIN CERTIFICATE' {} +
 func planCertificates(ctx context.Context, all []certificate, changes []address.Change, local []string,
 ) (out map[string][]CertificateReissued, unsigned survey.Lacks, err error) {
 	out = map[string][]CertificateReissued{}
-	keys := map[string]CertificateReissued{} // by the certificate of their authority
+	keys := keyFinder{all: all, local: local, found: map[string]CertificateReissued{}}
 	var missing []string
 	for _, c := range all {
 		cert, err := pki.ParseCertificate(c.data)
@@ -154,24 +154,9 @@ func planCertificates(ctx context.Context, all []certificate, changes []address.
 			if names(change.Old) == names(change.New) {
 				continue
 			}
-			var by *CertificateReissued
-			for _, ca := range all {
-				authority, err := pki.ParseCertificate(ca.data)
-				if err != nil || !authority.IsCA || cert.CheckSignatureFrom(authority) != nil {
-					continue
-				}
-				found, known := keys[string(authority.Raw)]
-				if !known || found.Key == "" {
-					found = CertificateReissued{By: ca.node.Name, CA: ca.file}
-					if found.CAKey, err = pki.FindKey(ctx, ca.node.Host, ca.file, authority, local); err != nil {
-						return nil, nil, err
-					}
-					keys[string(authority.Raw)] = found
-				}
-				if found.Key != "" {
-					by = &found
-					break
-				}
+			by, err := keys.findSigner(ctx, cert)
+			if err != nil {
+				return nil, nil, err
 			}
 			if by == nil {
 				missing = append(missing, fmt.Sprintf("%s on %s lacks %s", c.file, c.node.Name, lacks))
@@ -188,6 +173,35 @@ func planCertificates(ctx context.Context, all []certificate, changes []address.
 		unsigned = survey.Lacks{{Kind: survey.LackOfCAKey, What: what, IsCertain: true}}
 	}
 	return out, unsigned, nil
+}
+
+// keyFinder looks for the key of each CA until it has found one.
+type keyFinder struct {
+	all   []certificate
+	local []string
+	found map[string]CertificateReissued // by the certificate of their authority
+}
+
+// findSigner returns nil if nobody can sign a certificate again.
+func (k keyFinder) findSigner(ctx context.Context, cert *x509.Certificate) (*CertificateReissued, error) {
+	for _, ca := range k.all {
+		authority, err := pki.ParseCertificate(ca.data)
+		if err != nil || !authority.IsCA || cert.CheckSignatureFrom(authority) != nil {
+			continue
+		}
+		signer := k.found[string(authority.Raw)]
+		if signer.Key == "" {
+			signer = CertificateReissued{By: ca.node.Name, CA: ca.file}
+			if signer.CAKey, err = pki.FindKey(ctx, ca.node.Host, ca.file, authority, k.local); err != nil {
+				return nil, err
+			}
+			k.found[string(authority.Raw)] = signer
+		}
+		if signer.Key != "" {
+			return &signer, nil
+		}
+	}
+	return nil, nil
 }
 
 // keptDir has the files of a host as they were.

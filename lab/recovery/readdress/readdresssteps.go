@@ -211,29 +211,6 @@ func (r *Readdress) moveStep(m *lab.Node) operation.Step {
 		}
 		return etcd.UpdateMember(ctx, e, m, url(r.Decided.Peers[peer]))
 	}
-	move := func(ctx context.Context, e *lab.Env, settled bool, change func() error) error {
-		if member {
-			if err := etcd.Stop(ctx, e, m); err != nil {
-				return err
-			}
-		}
-		if err := change(); err != nil {
-			return err
-		}
-		if err := address.KeepOld(ctx, e, m.Host, r.Decided.Changes, state.ListPorts(m), settled); err != nil {
-			return err
-		}
-		if err := errors.Join(restartBalancers(ctx, e, m, r.of(m).Files), restartNode(ctx, e, m, r.of(m).Files)); err != nil {
-			return err
-		}
-		if !member {
-			return nil
-		}
-		if err := m.Etcd.Start(ctx); err != nil {
-			return err
-		}
-		return etcd.Ready(ctx, e, m)
-	}
 	var restarts []*lab.Node
 	if member {
 		restarts = append(restarts, m)
@@ -244,17 +221,7 @@ func (r *Readdress) moveStep(m *lab.Node) operation.Step {
 		Interrupts: true, // if a member is missing
 		Restarts:   restarts,
 		Do: func(ctx context.Context, e *lab.Env) error {
-			err := move(ctx, e, true, func() error {
-				for _, file := range r.files(m) {
-					err := r.changeFile(ctx, e, m, file, func(old []byte) ([]byte, error) {
-						return []byte(address.Replace(string(old), r.Decided.Changes)), nil
-					})
-					if err != nil {
-						return fmt.Errorf("%s on %s: %w", file, m.Name, err)
-					}
-				}
-				return nil
-			})
+			err := r.restartWith(ctx, e, m, true, func() error { return r.replaceAddresses(ctx, e, m) })
 			if err == nil && member {
 				err = verifyMoved(ctx, m, r.Decided.Changes)
 			}
@@ -264,12 +231,48 @@ func (r *Readdress) moveStep(m *lab.Node) operation.Step {
 			return list(ctx, e, func(p PeerChange) string { return p.New })
 		},
 		Undo: func(ctx context.Context, e *lab.Env) error {
-			if err := move(ctx, e, r.of(m).Settled, func() error { return r.restoreFiles(ctx, e, m, r.files(m)) }); err != nil {
+			if err := r.restartWith(ctx, e, m, r.of(m).Settled, func() error { return r.restoreFiles(ctx, e, m, r.files(m)) }); err != nil {
 				return err
 			}
 			return list(ctx, e, func(p PeerChange) string { return p.Old })
 		},
 	}
+}
+
+// restartWith changes the files of a host while its member is stopped.
+func (r *Readdress) restartWith(ctx context.Context, e *lab.Env, m *lab.Node, settled bool, change func() error) error {
+	member := slices.Contains(r.Decided.Members, m.Name)
+	if member {
+		if err := etcd.Stop(ctx, e, m); err != nil {
+			return err
+		}
+	}
+	if err := change(); err != nil {
+		return err
+	}
+	if err := address.KeepOld(ctx, e, m.Host, r.Decided.Changes, state.ListPorts(m), settled); err != nil {
+		return err
+	}
+	if err := errors.Join(restartBalancers(ctx, e, m, r.of(m).Files), restartNode(ctx, e, m, r.of(m).Files)); err != nil {
+		return err
+	}
+	if !member {
+		return nil
+	}
+	if err := m.Etcd.Start(ctx); err != nil {
+		return err
+	}
+	return etcd.Ready(ctx, e, m)
+}
+
+func (r *Readdress) replaceAddresses(ctx context.Context, e *lab.Env, m *lab.Node) error {
+	replace := func(old []byte) ([]byte, error) { return []byte(address.Replace(string(old), r.Decided.Changes)), nil }
+	for _, file := range r.files(m) {
+		if err := r.changeFile(ctx, e, m, file, replace); err != nil {
+			return fmt.Errorf("%s on %s: %w", file, m.Name, err)
+		}
+	}
+	return nil
 }
 
 // relocate makes the lab look for its members at other addresses.

@@ -159,7 +159,8 @@ func TestCauseComesFirst(t *testing.T) {
 		}, "now m1: its API server looks for etcd at https://127.0.0.1:2379, where nothing answers", "only if the data is where it says", "", "quorum"},
 		"old copy of a manifest": {func(hs []found.Host) {
 			hs[0].Manifests = append(hs[0].Manifests, found.Manifest{File: "/etc/kubernetes/manifests/kube-apiserver.yaml.bak", Pod: "kube-apiserver"})
-		}, "now m1: several manifests define the Pod kube-apiserver", "mv --backup=numbered /etc/kubernetes/manifests/kube-apiserver.yaml.bak /root/", "", ""},
+		}, "now m1: several manifests define the Pod kube-apiserver",
+			"mv --backup=numbered /etc/kubernetes/manifests/kube-apiserver.yaml.bak /root/", "", ""},
 		"no login to a host": {func(hs []found.Host) {
 			hs[0] = found.Host{Name: "m1", Addresses: []string{"10.0.0.1"}, Problem: "login refused"}
 			hs[1].Reached["https://10.0.0.1:2380"] = found.Open

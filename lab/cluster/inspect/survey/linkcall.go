@@ -37,7 +37,8 @@ func (p Peer) call(ctx context.Context, url string, shown *tls.Certificate, limi
 	return p.get(ctx, url, "/members", nil, shown, limit)
 }
 
-func (p Peer) get(ctx context.Context, url, path string, header http.Header, shown *tls.Certificate, limit time.Duration) (reply peerReply) {
+func (p Peer) get(ctx context.Context, url, path string, header http.Header, shown *tls.Certificate,
+	limit time.Duration) (reply peerReply) {
 	ctx, cancel := context.WithTimeout(ctx, limit)
 	defer cancel()
 	u := address.ParseURL(url)

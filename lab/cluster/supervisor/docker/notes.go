@@ -43,7 +43,8 @@ func explainActive(ctx context.Context, o object) []found.Note {
 
 func (m *member) explainOOMKill(o object) found.Note {
 	note := found.Note{Blocks: true, What: "etcd was OOM-killed"}
-	note.Fix = []lab.Advice{lab.Comment("free memory on the machine, or give Docker's VM more. New data would not help").Does(lab.VerbUnblock, "")}
+	free := lab.Comment("free memory on the machine, or give Docker's VM more. New data would not help")
+	note.Fix = []lab.Advice{free.Does(lab.VerbUnblock, "")}
 	if limit := o.HostConfig.Memory; limit > 0 {
 		note.What += ", with a memory limit of " + lab.Bytes(limit).Rounded()
 		note.Fix = []lab.Advice{lab.Comment("raise the limit, also where the container is defined. New data would not help"),

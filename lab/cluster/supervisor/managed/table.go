@@ -164,8 +164,9 @@ func list() []*found.Manager {
 			Is:    func(_ *found.Reader, s *found.Server) bool { return s.Unit != "" },
 		},
 		{
-			Name: found.Unknown, Look: lab.Comments("read the output of etcd"), Start: lab.Comments("start it in the way that it was started before"),
-			Save: useEtcdctl, Restore: supervisor.RestoreByHand(), Renew: renewByHand,
+			Name: found.Unknown, Look: lab.Comments("read the output of etcd"),
+			Start: lab.Comments("start it in the way that it was started before"),
+			Save:  useEtcdctl, Restore: supervisor.RestoreByHand(), Renew: renewByHand,
 			Adopt: found.AdoptNothing, AdoptWhy: "nothing shows what starts it",
 			Is: func(*found.Reader, *found.Server) bool { return true },
 		},
