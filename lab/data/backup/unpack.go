@@ -9,8 +9,6 @@ import (
 	"context"
 	"errors"
 	"io"
-	"io/fs"
-	"syscall"
 
 	"github.com/klauspost/compress/zstd"
 	"github.com/ulikunitz/xz"
@@ -138,12 +136,8 @@ func refuseBomb(name string, limit int64) error {
 
 // FindSpareRoom returns how much may be unpacked into a directory. A tenth of its free space stays for other programs.
 func FindSpareRoom(dir string) (int64, error) {
-	var disk syscall.Statfs_t
-	if err := syscall.Statfs(dir, &disk); err != nil {
-		return 0, &fs.PathError{Op: "statfs", Path: dir, Err: err}
-	}
-	free := int64(disk.Bavail * uint64(disk.Bsize))
-	return free - free/10, nil
+	free, err := lab.ReadFreeSpace(dir)
+	return free - free/10, err
 }
 
 // unpackError says that a packed file can't be read, unless err says more.

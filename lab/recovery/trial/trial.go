@@ -11,7 +11,6 @@ import (
 	"slices"
 	"strings"
 	"sync"
-	"syscall"
 	"time"
 
 	"github.com/etcdrill/etcdrill/lab"
@@ -147,11 +146,11 @@ func checkSpace(checksums string) error {
 		need += 2 * size // The database grows by what is in the WAL.
 	}
 
-	var disk syscall.Statfs_t
-	if err := syscall.Statfs(os.TempDir(), &disk); err != nil {
+	free, err := lab.ReadFreeSpace(os.TempDir())
+	if err != nil {
 		return err
 	}
-	if disk.Bavail*uint64(disk.Bsize) < need {
+	if uint64(free) < need {
 		return fmt.Errorf("it needs %d MiB free in %s. Set TMPDIR to a larger disk", need>>20, os.TempDir())
 	}
 	return nil

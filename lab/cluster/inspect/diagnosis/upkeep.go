@@ -107,15 +107,12 @@ func explainVersions(serving []server) []Finding {
 	return []Finding{newFinding(Soon, "", "the members run different etcd versions: "+groups, fix, later)}
 }
 
-const (
-	quotaKey     = "quota-backend-bytes"
-	defaultQuota = 2 << 30
-)
+const quotaKey = "quota-backend-bytes"
 
 // listSharedDefaults has the settings that all members should agree on, with their defaults in etcd 3.4 to 3.7. None is a secret.
 func listSharedDefaults() map[string]string {
 	return map[string]string{
-		quotaKey:                    strconv.Itoa(defaultQuota),
+		quotaKey:                    strconv.Itoa(etcd.DefaultQuota),
 		"heartbeat-interval":        "100",
 		"election-timeout":          "1000",
 		"auto-compaction-mode":      "periodic",
@@ -127,7 +124,7 @@ func listSharedDefaults() map[string]string {
 
 func parseQuota(text string) int64 {
 	quota, _ := strconv.ParseInt(text, 0, 64) // Without a number, etcd has its default.
-	return cmp.Or(quota, defaultQuota)
+	return cmp.Or(quota, etcd.DefaultQuota)
 }
 
 func (c *cluster) explainSettings(serving []server) (out []Finding) {

@@ -5,7 +5,6 @@ import (
 	"context"
 	"regexp"
 	"slices"
-	"strings"
 
 	"github.com/etcdrill/etcdrill/lab"
 	"github.com/etcdrill/etcdrill/lab/etcd/settings"
@@ -18,7 +17,7 @@ func (s *Server) LocateSetting(ctx context.Context, h lab.Host, key string) stri
 		return key + " in " + cmp.Or(s.findConfigFile(), s.Settings.Config)
 	}
 	flag := settings.FlagOf(key)
-	variable := "ETCD_" + strings.ToUpper(strings.ReplaceAll(flag, "-", "_"))
+	variable := settings.VariableOf(flag)
 	pattern := regexp.MustCompile(`(?m)(?:^|[^\w-])(--?` + regexp.QuoteMeta(flag) + `|` + regexp.QuoteMeta(variable) + `)(?:$|[^\w-])`)
 
 	var places []string

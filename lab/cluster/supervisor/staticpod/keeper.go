@@ -11,6 +11,7 @@ import (
 	"github.com/etcdrill/etcdrill/lab/base/hostfs"
 	"github.com/etcdrill/etcdrill/lab/cluster/inspect/found"
 	"github.com/etcdrill/etcdrill/lab/cluster/supervisor"
+	"github.com/etcdrill/etcdrill/lab/etcd/datadir"
 	"github.com/etcdrill/etcdrill/lab/kube"
 )
 
@@ -55,7 +56,7 @@ func (Supervisor) Control(p supervisor.Program) supervisor.Process {
 		pod.config = p.Config
 		pod.started = p.Member.All
 		if !p.Member.Spare { // The manifest of a new member must have its member list.
-			pod.walDir = cmp.Or(p.Member.WALDir, path.Join(p.Member.DataDir, "member", "wal"))
+			pod.walDir = cmp.Or(p.Member.WALDir, datadir.UsualWAL(p.Member.DataDir))
 		}
 	}
 	return pod

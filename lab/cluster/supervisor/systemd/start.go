@@ -9,12 +9,12 @@ import (
 	"io"
 	"maps"
 	"os/exec"
-	"path"
 	"slices"
 	"time"
 
 	"github.com/etcdrill/etcdrill/lab"
 	"github.com/etcdrill/etcdrill/lab/cluster/inspect/found"
+	"github.com/etcdrill/etcdrill/lab/etcd/datadir"
 	"github.com/etcdrill/etcdrill/lab/etcd/settings"
 )
 
@@ -22,7 +22,7 @@ import (
 
 // hasWAL tells that etcd ignores the settings for a first start.
 func (s source) hasWAL(ctx context.Context) (bool, error) {
-	dir := cmp.Or(s.member.WALDir, path.Join(s.member.DataDir, "member", "wal"))
+	dir := cmp.Or(s.member.WALDir, datadir.UsualWAL(s.member.DataDir))
 	const script = `can_list "$1" || exit 0; for f in "$1"/*.wal; do [ ! -e "$f" ] || echo yes; done`
 	printed, err := found.ReadOutput(ctx, s.files.host, script, dir)
 	return printed != "", err
