@@ -1,10 +1,12 @@
 package operation
 
 import (
+	"slices"
 	"testing"
 	"testing/synctest"
 
 	"github.com/etcdrill/etcdrill/lab"
+	"github.com/etcdrill/etcdrill/lab/etcd"
 )
 
 func TestACopyDoesNotUseUpTheTimeOfItsStep(t *testing.T) {
@@ -29,6 +31,8 @@ func TestOnlyAQuorumThatServesSparesTheCopy(t *testing.T) {
 	m1, m2, m3 := serving("m1", "a"), serving("m2", "a"), serving("m3", "a")
 	for name, c := range map[string]struct {
 		seen     []MemberState
+		learners []string
+		unread   int // voters that are on none of the hosts
 		stopping []string
 		want     bool
 	}{
@@ -38,8 +42,16 @@ func TestOnlyAQuorumThatServesSparesTheCopy(t *testing.T) {
 		"another is silent":   {seen: []MemberState{m1, m2, {Name: "m3", Unread: true}}},
 		"another cluster":     {seen: []MemberState{m1, serving("m2", "b"), serving("m3", "b")}},
 		"the only member":     {seen: []MemberState{m1}},
+		"the only voter":      {seen: []MemberState{m1, m2, m3}, learners: []string{"m2", "m3"}},
+		"three of five":       {seen: []MemberState{m1, m2, m3}, unread: 2},
 	} {
-		if got := keepsQuorum(c.seen, &lab.Node{Name: "m1"}, append(c.stopping, "m1")); got != c.want {
+		view := quorumView{seen: c.seen, list: make([]etcd.Listed, c.unread)}
+		for _, s := range c.seen {
+			if !s.Absent {
+				view.list = append(view.list, etcd.Listed{Node: &lab.Node{Name: s.Name}, Learner: slices.Contains(c.learners, s.Name)})
+			}
+		}
+		if got := view.keepsQuorum(&lab.Node{Name: "m1"}, append(c.stopping, "m1")); got != c.want {
 			t.Errorf("%s: got %t", name, got)
 		}
 	}

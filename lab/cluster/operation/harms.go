@@ -9,7 +9,7 @@ import (
 )
 
 // Foresee applies the acts of steps to the survey on which they were decided. It gives the steps their forecasts, and refuses the
-// first harm that the plan doesn't declare.
+// first harm that the plan doesn't declare. A plan declares lost writes by the acts that give up or replace a member's data.
 func Foresee(s *survey.Cluster, steps []Step, breakQuorum bool) error {
 	cluster := harm.Of(s)
 	var acts []lab.Act
@@ -27,14 +27,15 @@ func Foresee(s *survey.Cluster, steps []Step, breakQuorum bool) error {
 		}
 	}
 
-	givesUpWrites := slices.ContainsFunc(steps, func(s Step) bool { return s.GivesUp != "" })
+	breaksQuorum := false
 	for _, h := range harm.Find(cluster, acts...) {
 		i := stepOf[h.Act]
 		switch step := steps[i]; {
-		case h.Kind == harm.LosesWrites && givesUpWrites:
 		case h.Kind == harm.LosesQuorum && step.Interrupts:
 		case h.Kind == harm.LosesQuorum && breakQuorum:
-			return nil // What follows needs the quorum, and the user knows that.
+			breaksQuorum = true
+		case h.Kind == harm.CannotFinish && breaksQuorum:
+			return nil // The operation gets no further than this, and the user knows that.
 		case h.Kind == harm.LosesQuorum:
 			return lab.Failf("step %d (%s) would %s. `break-quorum` allows it", i+1, step.Title(), h.What)
 		default:

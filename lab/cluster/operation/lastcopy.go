@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/etcdrill/etcdrill/lab"
+	"github.com/etcdrill/etcdrill/lab/etcd"
 	"github.com/etcdrill/etcdrill/lab/etcd/datadir"
 )
 
@@ -127,7 +128,7 @@ func (g *dataGuard) prepare(ctx context.Context, m *lab.Node) error {
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	g.stopping = append(g.stopping, m.Name)
-	needsCopy := continuesWith(g.op, m) && !keepsQuorum(observe(ctx, g.e), m, g.stopping)
+	needsCopy := continuesWith(g.op, m) && !readQuorumView(ctx, g.e).keepsQuorum(m, g.stopping)
 
 	pending, err := readPendingStop(ctx, m)
 	if err == nil && pending == nil {
@@ -187,25 +188,54 @@ func (g *dataGuard) refuseUncopied(m *lab.Node, cause error) error {
 	return errors.Join(refusal, writeLocal(failureMark(g.e.Cluster, m), nil))
 }
 
+// quorumView is who serves, and who votes.
+type quorumView struct {
+	seen []MemberState
+	list []etcd.Listed // empty if no member has a leader, or none tells its list
+}
+
+func readQuorumView(ctx context.Context, e *lab.Env) quorumView {
+	view := quorumView{seen: observe(ctx, e)}
+	var serving []*lab.Node
+	for i, s := range view.seen {
+		if s.Serving {
+			serving = append(serving, e.Nodes[i])
+		}
+	}
+	if len(serving) > 0 {
+		list, _ := etcd.Members(ctx, e.Cluster, true, serving...) // Without a list, each stop gets a copy.
+		view.list = list.Members
+	}
+	return view
+}
+
 // keepsQuorum tells that a quorum of a member's cluster is seen to serve without the members that stop. It has each acknowledged
 // write, and gets a copy when its own turn comes.
-func keepsQuorum(seen []MemberState, m *lab.Node, stopping []string) bool {
-	at := slices.IndexFunc(seen, func(s MemberState) bool { return s.Name == m.Name })
-	if at < 0 {
-		return false
-	}
-	members, staying := 0, 0
-	for _, s := range seen {
-		if s.Absent {
+func (v quorumView) keepsQuorum(m *lab.Node, stopping []string) bool {
+	own := v.findState(m)
+	voters, staying := 0, 0
+	for _, listed := range v.list {
+		if listed.Learner {
 			continue
 		}
-		members++
-		isOfCluster := seen[at].Cluster == "" || s.Cluster == seen[at].Cluster
+		voters++
+		s := v.findState(listed.Node)
+		isOfCluster := own.Cluster == "" || s.Cluster == own.Cluster
 		if s.Serving && isOfCluster && !slices.Contains(stopping, s.Name) {
 			staying++
 		}
 	}
-	return staying >= lab.Quorum(max(members, 1))
+	return staying >= lab.Quorum(max(voters, 1))
+}
+
+// findState returns the zero state for a member that is on none of the hosts.
+func (v quorumView) findState(m *lab.Node) MemberState {
+	for _, s := range v.seen {
+		if m != nil && s.Name == m.Name {
+			return s
+		}
+	}
+	return MemberState{}
 }
 
 // mayServe is false only if a member is known to lack a quorum.

@@ -9,7 +9,6 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
-	"syscall"
 
 	"github.com/etcdrill/etcdrill/lab"
 	"github.com/etcdrill/etcdrill/lab/cluster/gate"
@@ -46,7 +45,7 @@ func findUncopied(ctx context.Context, e *lab.Env, op Operation, steps []Step) U
 	if !isGuarded(e) || !slices.ContainsFunc(listStopped(steps), isOfUse) {
 		return nil
 	}
-	seen := observe(ctx, e)
+	view := readQuorumView(ctx, e)
 	return FindUncopied(ctx, e, listMembers(steps, func(s Step) []*lab.Node {
 		stopped := slices.Concat(s.Stops, s.Restarts)
 		var names []string
@@ -55,7 +54,7 @@ func findUncopied(ctx context.Context, e *lab.Env, op Operation, steps []Step) U
 		}
 		losesQuorum := s.Forecast != nil && !s.Forecast.Quorate()
 		return slices.DeleteFunc(stopped, func(m *lab.Node) bool {
-			isSafe := !losesQuorum && keepsQuorum(seen, m, names)
+			isSafe := !losesQuorum && view.keepsQuorum(m, names)
 			return isSafe || !isOfUse(m)
 		})
 	}))
@@ -101,8 +100,7 @@ func findCopyObstacle(ctx context.Context, e *lab.Env, m *lab.Node, needed *int6
 	}
 
 	*needed += footprint.Bytes
-	var disk syscall.Statfs_t
-	if err := syscall.Statfs(e.HistoryDir(), &disk); err == nil && disk.Bavail*uint64(disk.Bsize) < uint64(*needed) {
+	if free, err := lab.ReadFreeSpace(e.HistoryDir()); err == nil && free < *needed {
 		return "this machine has too little free space in " + e.HistoryDir()
 	}
 	e.ExpectData(footprint.Bytes)
