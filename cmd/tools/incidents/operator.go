@@ -178,7 +178,7 @@ func (c chore) isNamedBy(f finding) bool {
 func (c chore) follow(f finding) (script string) {
 	own := c.script + "\n"
 	for _, line := range f.fix {
-		if strings.HasPrefix(line, "# save a snapshot") || strings.HasPrefix(line, "etcdrill recover ") { // The operator runs that next.
+		if strings.HasPrefix(line, "# save a snapshot") || strings.HasPrefix(line, "etcdrill ") { // The operator runs those itself.
 			continue
 		}
 		if strings.HasPrefix(line, "#") {
