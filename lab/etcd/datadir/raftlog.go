@@ -70,6 +70,8 @@ type Entry struct {
 
 	// BesideKeys says that it changes v2 keys, or grants a lease that outlasts a repair.
 	BesideKeys bool
+	// DeletesMore says that it may delete keys that it doesn't name: a range, or those of a lease.
+	DeletesMore bool `json:",omitempty"`
 
 	v2 v2Request // only while the log is read
 }
@@ -287,6 +289,8 @@ func (l *logReader) lastUseful() uint64 {
 func newEntry(index uint64, r *pb.InternalRaftRequest, v2 v2Request, changes []*raftpb.ConfChangeSingle) Entry {
 	keys := changedKeys(r)
 	e := Entry{Index: index, What: describeEntry(r, keys, changes), Keys: keys, BesideKeys: v2.isChange()}
+	e.DeletesMore = r.GetLeaseRevoke() != nil
+	EachOp(r, func(*pb.PutRequest) {}, func(d *pb.DeleteRangeRequest) { e.DeletesMore = e.DeletesMore || len(d.RangeEnd) > 0 })
 	if v2.isChange() {
 		e.What = fmt.Sprintf("v2 %s %q", v2.method, strings.TrimPrefix(v2.path, "/1"))
 	}

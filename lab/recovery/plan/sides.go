@@ -87,6 +87,7 @@ func (p *Planner) ListWays(split survey.Split) (ways []Way) {
 		listsOther := side.Listed > len(side.Hosts)
 		switch {
 		case way.Grow:
+		case p.wouldDifferAgain(side, split):
 		case side.HasQuorum() && len(way.Others) == 1 && listsOther && !p.needsRebuild(side):
 			way.Rejoin = way.Others
 		case goesOn:
@@ -107,6 +108,17 @@ func (p *Planner) ListWays(split survey.Split) (ways []Way) {
 		}
 	}
 	return append(ways, lesser...)
+}
+
+// wouldDifferAgain tells that a member which joined a side could end up with other data than the side has.
+func (p *Planner) wouldDifferAgain(side survey.Side, split survey.Split) bool {
+	if split.Separate || !side.HasQuorum() {
+		return false
+	}
+	return slices.ContainsFunc(split.Sides, func(other survey.Side) bool {
+		hasSkipped, _ := p.HasSkippedWrites(p.Records.Find(side.Newest), p.Records.Find(other.Newest)) // A missing read is asked for.
+		return hasSkipped
+	})
 }
 
 func isWholeButForStrays(side survey.Side) bool {

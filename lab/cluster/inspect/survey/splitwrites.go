@@ -1,8 +1,10 @@
 package survey
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
+	"strings"
 
 	"github.com/etcdrill/etcdrill/lab"
 	"github.com/etcdrill/etcdrill/lab/etcd/datadir"
@@ -32,7 +34,7 @@ func (s *Cluster) CountOwnWrites(split Split, side int) (*WriteCount, error) {
 		if err := s.Require(Logs, r, kept); err != nil {
 			return nil, err
 		}
-		own, err := s.countOwnWrites(r, kept)
+		own, err := s.countOwnWrites(r, kept, split.Separate)
 		if own == nil {
 			return nil, err
 		}
@@ -42,7 +44,8 @@ func (s *Cluster) CountOwnWrites(split Split, side int) (*WriteCount, error) {
 	return &total, nil
 }
 
-func (s *Cluster) countOwnWrites(r, kept *Record) (*WriteCount, error) {
+// countOwnWrites trusts the logs alone only for separate clusters. The members of one cluster have the same log, whatever their data.
+func (s *Cluster) countOwnWrites(r, kept *Record, isSeparate bool) (*WriteCount, error) {
 	var common uint64
 	if r.Cluster == kept.Cluster {
 		common = r.Log.CommonEntry(kept.Log)
@@ -56,16 +59,84 @@ func (s *Cluster) countOwnWrites(r, kept *Record) (*WriteCount, error) {
 	}
 
 	hasLog := r.HasLog() && r.UnreadEntries == ""
+	hasValues := r.Values != nil && kept.Values != nil
 	switch {
+	case !hasValues && !isSeparate:
+		return nil, nil
+	case hasLog && common > 0 && hasValues:
+		diverged, err := s.countDiverged(r, kept, common, isSeparate)
+		isInBoth := func(entry datadir.Entry) bool { return hasSameValues(entry, r.Values, kept.Values) }
+		return &WriteCount{Writes: diverged + countLastWrites(slices.DeleteFunc(entries, isInBoth), nil, nil)}, err
 	case hasLog && common > 0:
 		return &WriteCount{Writes: countLastWrites(entries, nil, nil)}, nil
-	case r.Values != nil && kept.Values != nil:
+	case hasValues:
 		unique := r.Values.FindUnique([]datadir.StoredKeys{kept.Values})
 		return &WriteCount{Writes: max(unique.Count, countLastWrites(entries, r.Values, kept.Values))}, nil
 	case hasLog:
 		return &WriteCount{Writes: countLastWrites(entries, nil, nil), IsOfLog: true}, nil
 	}
 	return nil, nil
+}
+
+// findApplied also asks the running member, because etcd 3.4 stores that index only together with a write.
+func (r *Record) findApplied() uint64 { return max(r.Stored.Applied, r.Answer.Status.Applied) }
+
+// hasSameValues tells that both databases have each key of an entry, with the same value.
+func hasSameValues(entry datadir.Entry, own, other datadir.StoredKeys) bool {
+	differs := func(key string) bool {
+		sum, exists := own[key]
+		return !exists || other[key] != sum
+	}
+	return len(entry.Keys) > 0 && !slices.ContainsFunc(entry.Keys, differs)
+}
+
+// countDiverged counts the values of a member that the kept one lacks, although no entry after their common one explains that.
+// A database lags behind its log, so the entries that it may not have applied yet explain a value too.
+func (s *Cluster) countDiverged(r, kept *Record, common uint64, isSeparate bool) (diverged int, err error) {
+	since := min(common, cmp.Or(r.findApplied(), common), cmp.Or(kept.findApplied(), common))
+	own, ownErr := s.RequireEntries(r, since)
+	theirs, theirErr := s.RequireEntries(kept, since)
+
+	explained := map[string]bool{}
+	for _, entry := range slices.Concat(own, theirs) {
+		for _, key := range entry.Keys {
+			explained[key] = true
+		}
+	}
+	mayHaveDeleted := isSeparate && slices.ContainsFunc(theirs, func(e datadir.Entry) bool { return e.DeletesMore })
+	for key, sum := range r.Values {
+		keptSum, isKept := kept.Values[key]
+		isExplained := explained[key] || !isKept && mayHaveDeleted
+		if keptSum != sum && !isExplained && !strings.HasPrefix(key, lab.OwnPrefix) {
+			diverged++
+		}
+	}
+	return diverged, cmp.Or(ownErr, theirErr)
+}
+
+// HasSkippedWrites tells that the kept member lacks a key of another one, although its own log ends with a put of that key.
+// A member that joins may get that log instead of the database, and would then differ again.
+func (s *Cluster) HasSkippedWrites(kept, other *Record) (bool, error) {
+	if kept.Values == nil || other.Values == nil || kept.Cluster != other.Cluster {
+		return false, nil
+	}
+	entries, err := s.RequireEntries(kept, 0)
+	if len(entries) == 0 || entries[0].Index > 1 { // Without the beginning of the log, the leader sends its database.
+		return false, err
+	}
+	seen := map[string]bool{}
+	for _, entry := range slices.Backward(entries) {
+		for _, key := range entry.Keys {
+			_, isKept := kept.Values[key]
+			_, isOnOther := other.Values[key]
+			isAppliedPut := entry.Index <= kept.findApplied() && strings.HasPrefix(entry.What, "put ")
+			if isAppliedPut && isOnOther && !isKept && !seen[key] {
+				return true, err
+			}
+			seen[key] = true
+		}
+	}
+	return false, err
 }
 
 // countLastWrites counts back to the last write whose value both databases still have, as after the restore of a snapshot.
