@@ -135,7 +135,11 @@ func (b *Backup) addTo(ctx context.Context, e *lab.Env, store Store, parts []par
 			e.Note("", "the data also lists members that are not on any of these hosts: %s. A restore leaves them out", strings.Join(former, ", "))
 		}
 	}
-	e.Note("", "backup %s is saved: revision %d, %s", name, b.revision(), lab.Counted(len(b.Hosts), "host"))
+	content := fmt.Sprint("revision ", b.revision())
+	if b.revision() == 0 {
+		content = "no snapshot"
+	}
+	e.Note("", "backup %s is saved: %s, %s", name, content, lab.Counted(len(b.Hosts), "host"))
 	for _, m := range b.Missing {
 		e.Note("", "not in the backup: %s", m)
 	}

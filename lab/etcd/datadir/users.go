@@ -1,6 +1,8 @@
 package datadir
 
 import (
+	"cmp"
+	"context"
 	"encoding/binary"
 	"errors"
 	"fmt"
@@ -10,7 +12,9 @@ import (
 	"go.etcd.io/bbolt"
 	"go.etcd.io/etcd/api/v3/authpb"
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
+	clientv3 "go.etcd.io/etcd/client/v3"
 	"golang.org/x/crypto/bcrypt"
+	"golang.org/x/sync/errgroup"
 	"google.golang.org/protobuf/proto"
 
 	"github.com/etcdrill/etcdrill/lab"
@@ -25,6 +29,44 @@ type Users struct {
 
 	RolesByName map[string]*authpb.Role `json:"-"`
 	Revision    uint64                  `json:"-"` // counts the changes of users and roles
+}
+
+// AskUsers returns the users and roles of a running member. It has no passwords, and doesn't tell whether authentication is on.
+func AskUsers(ctx context.Context, auth clientv3.Auth) (Users, error) {
+	users, usersErr := auth.UserList(ctx)
+	roles, rolesErr := auth.RoleList(ctx)
+	if err := cmp.Or(usersErr, rolesErr); err != nil {
+		return Users{}, err
+	}
+
+	all := Users{Roles: roles.Roles, ByName: map[string]*authpb.User{}, RolesByName: map[string]*authpb.Role{}}
+	var requests errgroup.Group
+	requests.SetLimit(16) // Each one passes the Raft log.
+	for _, name := range users.Users {
+		user := &authpb.User{}
+		all.ByName[name] = user
+		requests.Go(func() error {
+			answer, err := auth.UserGet(ctx, name)
+			if err != nil {
+				return fmt.Errorf("user %q: %w", name, err)
+			}
+			user.Roles = answer.Roles
+			return nil
+		})
+	}
+	for _, name := range roles.Roles {
+		role := &authpb.Role{}
+		all.RolesByName[name] = role
+		requests.Go(func() error {
+			answer, err := auth.RoleGet(ctx, name)
+			if err != nil {
+				return fmt.Errorf("role %q: %w", name, err)
+			}
+			role.KeyPermission = answer.Perm
+			return nil
+		})
+	}
+	return all, requests.Wait()
 }
 
 // Names lists the users.

@@ -1,12 +1,10 @@
 package restore
 
 import (
-	"cmp"
 	"context"
 	"fmt"
 	"slices"
 
-	"go.etcd.io/etcd/api/v3/authpb"
 	clientv3 "go.etcd.io/etcd/client/v3"
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
@@ -56,28 +54,14 @@ type access struct {
 }
 
 func readAccess(ctx context.Context, auth clientv3.Auth, lease clientv3.Lease) (now access, err error) {
-	users, usersErr := auth.UserList(ctx)
-	roles, rolesErr := auth.RoleList(ctx)
-	leases, leasesErr := lease.Leases(ctx)
-	if err := cmp.Or(usersErr, rolesErr, leasesErr); err != nil {
+	if now.users, err = datadir.AskUsers(ctx, auth); err != nil {
+		return now, err
+	}
+	leases, err := lease.Leases(ctx)
+	if err != nil {
 		return now, err
 	}
 	now.leases = len(leases.Leases)
-	now.users = datadir.Users{Roles: roles.Roles, ByName: map[string]*authpb.User{}, RolesByName: map[string]*authpb.Role{}}
-	for _, name := range users.Users {
-		user, err := auth.UserGet(ctx, name)
-		if err != nil {
-			return now, fmt.Errorf("user %q: %w", name, err)
-		}
-		now.users.ByName[name] = &authpb.User{Roles: user.Roles}
-	}
-	for _, name := range roles.Roles {
-		role, err := auth.RoleGet(ctx, name)
-		if err != nil {
-			return now, fmt.Errorf("role %q: %w", name, err)
-		}
-		now.users.RolesByName[name] = &authpb.Role{KeyPermission: role.Perm}
-	}
 
 	switch state, err := auth.AuthStatus(ctx); {
 	case status.Code(err) == codes.Unimplemented:

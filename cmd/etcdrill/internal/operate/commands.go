@@ -11,7 +11,7 @@ import (
 func Add(app *cli.App, root *cobra.Command) {
 	a := commands{app}
 	root.AddCommand(a.snapshot(), a.backup(), a.salvage(), a.member())
-	doctor := cli.AllowEndpoints(cli.AllowLogin(cli.AllowExisting(a.doctor(), false, false)))
+	doctor := cli.AllowEndpoints(cli.AllowExisting(a.doctor(), true, false))
 	knownBugs := cli.AllowExisting(a.knownBugs(), true, false)
 	for _, cmd := range []*cobra.Command{a.recoverCluster(), a.restorePrefix(), a.resume(), a.rollback(), a.operations(),
 		doctor, knownBugs, a.undelete(), a.revert(), a.history()} {

@@ -10,7 +10,6 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
-	"syscall"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -58,6 +57,11 @@ Otherwise it checks what this machine lacks for drills, and with --driver ssh wh
 			examinesHosts := a.asksAboutHosts(cmd) && !downloads
 			if a.NamesStatefulSet() || examinesHosts {
 				return a.explainCluster(cmd.Context(), "")
+			}
+			for _, name := range []string{"cacert", "cert", "key", "user", "password-file"} {
+				if cmd.Flags().Changed(name) {
+					return exit.Usagef("--%s: expected with --endpoints, --inventory or --statefulset", name)
+				}
 			}
 			if len(releases) > 0 {
 				if !fetch {
@@ -252,9 +256,6 @@ func measureDisk() (time.Duration, uint64, error) {
 		took = append(took, time.Since(start))
 	}
 	slices.Sort(took)
-	var fs syscall.Statfs_t
-	if err := syscall.Statfs(dir, &fs); err != nil {
-		return 0, 0, err
-	}
-	return took[len(took)/2], fs.Bavail * uint64(fs.Bsize), nil
+	bytes, err := lab.ReadFreeSpace(dir)
+	return took[len(took)/2], uint64(bytes), err
 }

@@ -60,6 +60,9 @@ func TestAMemberGetsNewDataOnlyFromAQuorum(t *testing.T) {
 	check("a rebuild creates the directory", s, "new volume?", "!Before:")
 	s.m3.Data = survey.Present
 	check("data that is there needs the permission", s, "[Start]", "Before:")
+	s.wiped(3).m3.Cause.Line = "mkdir /data/wal.tmp: permission denied"
+	s.m3.WALDir = "/data/wal"
+	check("a new WAL needs the directory above", s, "create files in /data,", "!chown")
 	s.wiped(3).m3.Cause.Line = "/key: permission denied"
 	check("so does another file", s, "[Rebuild]", "Before:")
 	s.m3.Cause = cause.Cause{Kind: cause.PeerCertificate}
@@ -120,6 +123,9 @@ func TestARunningMemberIsDownOnlyIfThatWasSeen(t *testing.T) {
 	s = newRuleSite().leaderless(3)
 	s.m3.Cause.Kind = cause.PeerCertificate
 	check("its log has a cause", s, "[Restart]", "!can't reach the leader")
+	s.m3.Answer.Refusal = etcd.NeedsClient
+	check("it has refused only etcdrill", s, "with --cert and --key", "![Restart]")
+	s.m3.Answer.Refusal = ""
 	s.m3.Links = []survey.Link{{To: "m1", Failed: survey.LayerPort}}
 	check("no link gets as far as that cause", s, "repair its links first", "![Restart]")
 	s.m3.Cause.Kind = cause.WALDamaged

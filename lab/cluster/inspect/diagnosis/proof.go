@@ -138,6 +138,23 @@ func (e *Evidence) add(r health.Report) []Finding {
 	case proof.Detail != "":
 		e.Proved = append(e.Proved, proof.Detail)
 	}
+	return explainUsers(r.Users)
+}
+
+// explainUsers leaves the choice to a person, because the majority may be the one that has missed a change.
+func explainUsers(proof health.UsersProof) []Finding {
+	switch proof.Result {
+	case health.Unanswered:
+		return []Finding{newFinding(Unknown, "", "can't tell whether the members have the same users and roles: "+proof.Detail, nil, splitBrain)}
+	case health.Refuted:
+		what := "the members have different users or roles, so one may refuse a write that another has acknowledged: " + proof.Detail
+		fix := lab.Comments("decide which members are right, and let the others join again with `member repair --member NAME --force`")
+		if len(proof.Minority) > 0 {
+			fix = []lab.Advice{lab.Comment("if the majority is right:"),
+				lab.Etcdrill("member", "repair", "--member", strings.Join(proof.Minority, ","), "--force")}
+		}
+		return []Finding{newFinding(Now, "", what, fix, splitBrain).with(ByHand)}
+	}
 	return nil
 }
 

@@ -17,13 +17,15 @@ func TestOnlyProofsMakeAClusterHealthy(t *testing.T) {
 	type second = *found.Server
 	for want, spoil := range map[string]func(report, second){
 		"healthy": func(r report, _ second) { r.Samples[1].WALSync = health.Mean{Count: 1, Value: 200 * ms} },
-		"not checked: that the members have the same data": func(r report, _ second) { r.Agreement.Result = health.NeedsLogin },
-		"not checked: a restart of m2":                     func(_ report, s second) { s.NextStart.Tested = false },
-		"soon m2: the next start of etcd would fail":       func(_ report, s second) { s.NextStart.Problem = "no such flag" },
-		"unknown can't tell whether etcd accepts":          func(r report, _ second) { r.Commits.Result = health.Unanswered },
-		"unknown can't tell whether the members":           func(r report, _ second) { r.Agreement.Result = health.Unanswered },
-		"now the members disagree":                         func(r report, _ second) { r.Agreement.Result = health.Refuted },
-		"now etcd has a leader, but writes fail":           func(r report, _ second) { r.Commits.Result = health.Refuted },
+		"not checked: that the members have the same data":           func(r report, _ second) { r.Agreement.Result = health.NeedsLogin },
+		"not checked: a restart of m2":                               func(_ report, s second) { s.NextStart.Tested = false },
+		"soon m2: the next start of etcd would fail":                 func(_ report, s second) { s.NextStart.Problem = "no such flag" },
+		"unknown can't tell whether etcd accepts":                    func(r report, _ second) { r.Commits.Result = health.Unanswered },
+		"unknown can't tell whether the members":                     func(r report, _ second) { r.Agreement.Result = health.Unanswered },
+		"now the members disagree":                                   func(r report, _ second) { r.Agreement.Result = health.Refuted },
+		"now the members have different users":                       func(r report, _ second) { r.Users.Result = health.Refuted },
+		"unknown can't tell whether the members have the same users": func(r report, _ second) { r.Users.Result = health.Unanswered },
+		"now etcd has a leader, but writes fail":                     func(r report, _ second) { r.Commits.Result = health.Refuted },
 		"now m2: its disk is slow": func(r report, _ second) {
 			r.Commits.Result = health.Refuted
 			r.Samples[1].WALSync = health.Mean{Count: 1, Value: 8000 * ms}

@@ -72,6 +72,8 @@ func (s server) fixCause() []lab.Advice {
 		return nil
 	case hasNoData && s.Cause.Kind == cause.Permission && s.Cause.Denies(s.DataDir): // the repair that gives it data creates that directory
 		return nil
+	case s.Cause.Kind == cause.Permission && s.WALDir != "" && s.Cause.Denies(survey.NewWALDir(s.WALDir)):
+		return unblock(lab.ObjectDisk, survey.AdviseWALParent(s.WALDir, s.User))
 	case hasNoData && !s.HasDir:
 		return s.Cause.FixWithoutDir(s.DataDir, s.User)
 	}
@@ -189,6 +191,8 @@ func (c *cluster) explainRunning(s server, name string) Finding {
 			"Stop etcd, move that WAL aside, and run etcdrill again").Does(lab.VerbStop, ""))
 	case s.Cause.Kind == cause.PeerCertificate && s.failsBelowTLS(): // that line of its log is an old one
 		return s.explainWaiting(running)
+	case s.Cause.Kind == cause.PeerCertificate && c.refusesOnlyUs(s):
+		return c.explainRefusal(s, name, running)
 	case s.Cause.Kind != "":
 		return c.explainNotWorking(s, running)
 	case s.Problem != "":
@@ -204,6 +208,12 @@ func (c *cluster) explainRunning(s server, name string) Finding {
 		return Finding{}
 	}
 	return c.explainRefusal(s, name, running)
+}
+
+// refusesOnlyUs tells that the TLS errors in a server's log may be those of etcdrill's own attempts to connect.
+func (c *cluster) refusesOnlyUs(s server) bool {
+	hasOtherCause := len(s.BrokenLinks()) > 0 || slices.ContainsFunc(s.host.Certificates, c.hasExpired)
+	return s.Answer.Refusal == etcd.NeedsClient && !hasOtherCause
 }
 
 // explainNotWorking moves etcd's own words to Detail if the host's expired certificate says more. They differ from host to host.
@@ -253,7 +263,8 @@ func (c *cluster) explainRefusal(s server, name, running string) Finding {
 	case etcd.NeedsClient:
 		what := name + " is running but accepts none of the client certificates on its host, so its state is unknown: " + a.Why
 		return s.newFinding(Unknown, what, lab.Comment("query it with a certificate signed by the CA in "+s.HostPath(s.Settings.CA)+":"),
-			lab.Query(lab.Quote([]string{"etcdctl", "--endpoints=" + a.URL})+" --cacert=CA --cert=CERTIFICATE --key=KEY endpoint status"))
+			lab.Query(lab.Quote([]string{"etcdctl", "--endpoints=" + a.URL})+" --cacert=CA --cert=CERTIFICATE --key=KEY endpoint status"),
+			lab.Comment("etcdrill takes such a certificate with --cert and --key, by its paths on the hosts"))
 	case etcd.ClosedPort:
 		return s.newFinding(Now, "nothing is listening on "+a.URL, lab.Comment("it may have just started. Otherwise, check its log"))
 	case etcd.NoAnswer:

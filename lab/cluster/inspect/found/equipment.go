@@ -21,6 +21,9 @@ func (s *Server) DescribeSetup() survey.Setup {
 	setup := survey.Setup{IsIsolated: s.OwnNetwork || s.Supervision.OwnAddresses || next.RunsContainer}
 	// Nothing tells whether a tool container has each of the member's volumes, so a missing file proves nothing there.
 	setup.HasScript = len(next.Files) > 0 || s.Supervision.NoShell || s.Began.Argv != nil && s.Began.HasStartScript()
+	if !s.hasImage() && len(next.Mounts) == 0 && !setup.HasScript {
+		setup.User = s.User
+	}
 	setup.Settings = next.Settings.ChangePaths(func(file string) string {
 		if onHost, isMounted := hostPath(next.Mounts, file); isMounted || file == "" || !s.hasImage() {
 			return onHost

@@ -43,7 +43,9 @@ type Proof struct {
 type Report struct {
 	Commits   Proof
 	Agreement Proof
-	Samples   []Sample // one for each member
+	// Users is only tried for members that have the same keys.
+	Users   UsersProof `json:",omitzero"`
+	Samples []Sample   // one for each member
 }
 
 const (
@@ -96,6 +98,9 @@ func Prove(ctx context.Context, cluster *lab.Cluster, scope Scope, releases ...s
 	behind := findBehind(c.Nodes, before, after)
 	if behind != "" && report.Commits.Result == Proved && report.Agreement.Result == NeedsLogin {
 		report.Agreement = Proof{Refuted, behind}
+	}
+	if len(c.Nodes) > 1 && report.Commits.Result == Proved && report.Agreement.Result == Proved {
+		report.Users = compareUsers(ctx, &c)
 	}
 	return report
 }

@@ -55,3 +55,28 @@ func TestProofsCanFail(t *testing.T) {
 		t.Errorf("with another value on one member: %+v", r)
 	}
 }
+
+//test:needs labs
+func TestAMemberWithAnotherRoleIsFound(t *testing.T) {
+	testenv.SkipIfQuick(t)
+	l := labtest.Up(t, 2, 0, nil)
+	ctx := t.Context()
+	odd := l.Nodes[1]
+	_, err := etcd.Tool(ctx, l.Env, odd, "etcdctl", "role", "add", "role-1000")
+	testenv.Must(t, err)
+	if r := health.Prove(ctx, l.Cluster, health.Agreement); r.Users.Result != health.Proved {
+		t.Fatalf("a sound cluster: %+v", r)
+	}
+
+	testenv.Must(t, etcd.Stop(ctx, l.Env, odd))
+	file := datadir.DatabasePath(odd.Etcd.DataDir)
+	data, err := os.ReadFile(file)
+	testenv.Must(t, err)
+	testenv.Must(t, os.WriteFile(file, bytes.ReplaceAll(data, []byte("role-1000"), []byte("role-9000")), 0o600))
+	testenv.Must(t, etcd.Start(ctx, l.Env, odd))
+	testenv.Must(t, etcd.WaitReady(ctx, l.Cluster, l.Nodes...))
+	r := health.Prove(ctx, l.Cluster, health.Agreement)
+	if r.Users.Result != health.Refuted || !strings.Contains(r.Users.Detail, `role "role-9000" (only on m2)`) {
+		t.Errorf("with another role on one member: %+v", r)
+	}
+}

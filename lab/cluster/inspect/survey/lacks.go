@@ -168,6 +168,7 @@ func (r *Record) ListLacks(d Demand) Lacks {
 			l.checkFiles()
 		}
 		l.checkPorts()
+		l.checkNewWAL()
 		l.checkObstacle()
 	}
 	return l.lacks

@@ -26,6 +26,8 @@ type Setup struct {
 	Settings map[string]string
 	// Hidden says why some files are left out.
 	Hidden string
+	// User runs etcd. It is empty for root, and if the host can't test what etcd may do.
+	User string
 	// HasScript says that a script runs before etcd, which may create files.
 	HasScript bool
 	// IsIsolated says that etcd may have another network than its host.

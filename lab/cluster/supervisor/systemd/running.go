@@ -37,7 +37,8 @@ func (s source) ReadRunning(ctx context.Context) (map[string]string, error) {
 		if err != nil {
 			return nil, err
 		}
-		if !s.isEtcd(process.Argv) {
+		hasEnded := process.Dir == "" // That is read last. Its variables may be missing then.
+		if hasEnded || !s.isEtcd(process.Argv) {
 			continue
 		}
 		start, err := settings.ParseStart(process.Argv, process.Env, process.Dir, func(name string) ([]byte, error) {
