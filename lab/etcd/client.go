@@ -95,6 +95,9 @@ func Local(c *lab.Cluster, m *lab.Node) (*clientv3.Client, error) {
 		DialOptions: memberOptions(c, m),
 		Logger:      zap.NewNop(),
 	}
+	if c.TLS == nil && strings.HasPrefix(m.Etcd.LocalURL, "https://") { // Each host has its own client certificate.
+		cfg.TLS = m.Etcd.HealthTLS.Clone()
+	}
 	return secure(c, cfg)
 }
 

@@ -51,7 +51,8 @@ func noteUndoOf(ctx context.Context, e *lab.Env, name string, kept []Kept) error
 	var copies []*lab.Node
 	var dirs []string
 	for _, m := range e.Nodes {
-		if at := slices.IndexFunc(kept, func(k Kept) bool { return k.Node == m.Name && k.isGivenUp(by) }); at >= 0 {
+		at := slices.IndexFunc(kept, func(k Kept) bool { return k.Node == m.Name && (k.isGivenUp(by) || k.hasDiverged(ctx, m, by)) })
+		if at >= 0 {
 			copies = append(copies, inPlace(m, kept[at].Path))
 			dirs = append(dirs, kept[at].Path)
 		}
@@ -87,6 +88,11 @@ func (k Kept) isGivenUp(by *restore.Restore) bool {
 		return k.Data && slices.ContainsFunc(k.Only, func(o state.OnlyCopy) bool { return o.Any() || o.Discarded })
 	}
 	return k.Data && (len(k.Only) > 0 || slices.Contains(by.ListReplaced(), k.Node))
+}
+
+// hasDiverged finds writes that no plan has seen, because plans compare logs. Members with the same log may have different data.
+func (k Kept) hasDiverged(ctx context.Context, m *lab.Node, by *restore.Restore) bool {
+	return by != nil && k.Data && restore.ReadOnlyCopy(ctx, m, k.Path, k.clusters, by, nil).Any()
 }
 
 // preferBackup is for an operation that has replaced settings too. Its automatic backup is the better undo if that has all of the

@@ -114,7 +114,7 @@ func (b *Backup) setRoles(ctx context.Context) error {
 	for _, l := range witness.Members {
 		if l.Node == nil {
 			b.Missing = append(b.Missing, fmt.Sprintf("member %s, %s: none of these hosts has its URLs: %s",
-				l.Name, l.HexID(), strings.Join(l.PeerURLs, ", ")))
+				cmp.Or(l.Name, "that has never started"), l.HexID(), strings.Join(l.PeerURLs, ", ")))
 			continue
 		}
 		b.Host(l.Node.Name).setRole(l.HexID(), !l.Learner)

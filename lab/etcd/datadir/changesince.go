@@ -1,6 +1,7 @@
 package datadir
 
 import (
+	"bytes"
 	"context"
 	"errors"
 	"fmt"
@@ -30,6 +31,28 @@ func FindLoggedChanges(ctx context.Context, m *lab.Node, after uint64) (OnlyCopy
 	return only, err
 }
 
+// mostReadChanges is a limit, because each page of a database is a command on the host.
+const mostReadChanges = 1000
+
+// findDivergedKeys is for a member whose log has no change beyond a snapshot. It may still have applied a write that the snapshot's
+// member has skipped. Deletions prove nothing, because leases end by themselves.
+func findDivergedKeys(d *storedDatabase, revision int64) (only OnlyCopy, err error) {
+	read := 0
+	err = d.backwards("key", func(rev, record []byte) bool {
+		read++
+		if revisionOf(rev) <= revision || read > mostReadChanges {
+			return false
+		}
+		key, _, _, ok := keyValue(record)
+		isOfClient := ok && len(key) > 0 && !bytes.HasPrefix(key, []byte(lab.OwnPrefix))
+		if isOfClient && !deleted(rev) {
+			only.add(string(key))
+		}
+		return true
+	})
+	return only, err
+}
+
 // FindChangesSince finds the changes that a stopped member has beyond a snapshot of its cluster. index is the
 // last log entry in the snapshot, or 0 if that is not known.
 func FindChangesSince(ctx context.Context, m *lab.Node, revision int64, index uint64) (OnlyCopy, error) {
@@ -44,17 +67,20 @@ func FindChangesSince(ctx context.Context, m *lab.Node, revision int64, index ui
 		}
 	}
 	only, err := FindLoggedChanges(ctx, m, after)
-	if err != nil || index > 0 && only.Unknown == "" {
+	isLogKnown := index > 0 && only.Unknown == ""
+	switch {
+	case err != nil, isLogKnown && only.Any():
 		return only, err
+	case isLogKnown:
+		return findDivergedKeys(d, revision)
 	}
-	const most = 1000 // each page is a command on the host
 	n, damaged := 0, error(nil)
 	err = d.backwards("key", func(rev, record []byte) bool {
 		if revisionOf(rev) <= revision {
 			return false
 		}
-		if n++; n > most {
-			only.Unknown = fmt.Sprintf("only the last %d changes in its database were read", most)
+		if n++; n > mostReadChanges {
+			only.Unknown = fmt.Sprintf("only the last %d changes in its database were read", mostReadChanges)
 			return false
 		}
 		if key, _, _, ok := keyValue(record); ok && len(record) > 0 {

@@ -172,7 +172,7 @@ var table = sync.OnceValue(func() []row {
 		says: "its WAL is shorter than what its database has applied, so it would ignore writes", damage: true,
 	}, {
 		kind: LogBehind, fatal: []string{"is out of range [lastIndex(", "conflict with committed entry"},
-		says: "its WAL lacks entries that it had acknowledged to the leader, as happens when a disk is replaced with an older copy",
+		says: "its WAL lacks entries that it had acknowledged to the leader, as happens when its data is erased or replaced with an older copy",
 	}, {
 		kind: DatabaseBehind, fatal: []string{"failed to find database snapshot file"},
 		says: "its database is missing, or older than its newest .snap file", damage: true,

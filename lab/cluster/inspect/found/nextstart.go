@@ -70,6 +70,9 @@ func (s *Server) testNextStart(ctx context.Context, h lab.Host) {
 		}
 	}
 	result.Untested = cmp.Or(result.Untested, changes)
+	if s.OnDisk != nil && len(next.Unknown) == 0 {
+		result.Problem = cmp.Or(result.Problem, settings.FindInvalidChange(s.Settings.All, next.Settings.All))
+	}
 }
 
 func describeNewRelease(said, running string) string {

@@ -80,3 +80,21 @@ func TestAMemberWithAnotherRoleIsFound(t *testing.T) {
 		t.Errorf("with another role on one member: %+v", r)
 	}
 }
+
+// A survey of hosts knows no certificate of the cluster, only one for each host.
+//
+//test:needs labs
+func TestUsersAreComparedWithTheCertificateOfEachHost(t *testing.T) {
+	testenv.SkipIfQuick(t)
+	l := labtest.Up(t, 2, 0, func(s *lab.Spec) { s.TLS = "mutual" })
+	config, err := etcd.ClientConfig(l.Cluster)
+	testenv.Must(t, err)
+	surveyed := *l.Cluster
+	surveyed.TLS = nil
+	for _, m := range surveyed.Nodes {
+		m.Etcd.HealthTLS = config
+	}
+	if r := health.Prove(t.Context(), &surveyed, health.Agreement); r.Users.Result != health.Proved {
+		t.Errorf("got %+v", r)
+	}
+}

@@ -44,7 +44,7 @@ func (s *Cluster) CountOwnWrites(split Split, side int) (*WriteCount, error) {
 	return &total, nil
 }
 
-// countOwnWrites trusts the logs alone only for separate clusters. The members of one cluster have the same log, whatever their data.
+// countOwnWrites doesn't trust the logs alone, because the members of one cluster have the same log whatever their data.
 func (s *Cluster) countOwnWrites(r, kept *Record, isSeparate bool) (*WriteCount, error) {
 	var common uint64
 	if r.Cluster == kept.Cluster {
@@ -60,8 +60,9 @@ func (s *Cluster) countOwnWrites(r, kept *Record, isSeparate bool) (*WriteCount,
 
 	hasLog := r.HasLog() && r.UnreadEntries == ""
 	hasValues := r.Values != nil && kept.Values != nil
+	sharesLog := !isSeparate && !slices.ContainsFunc(entries, datadir.Entry.IsChange)
 	switch {
-	case !hasValues && !isSeparate:
+	case sharesLog && !hasValues:
 		return nil, nil
 	case hasLog && common > 0 && hasValues:
 		diverged, err := s.countDiverged(r, kept, common, isSeparate)
@@ -114,7 +115,7 @@ func (s *Cluster) countDiverged(r, kept *Record, common uint64, isSeparate bool)
 	return diverged, cmp.Or(ownErr, theirErr)
 }
 
-// HasSkippedWrites tells that the kept member lacks a key of another one, although its own log ends with a put of that key.
+// HasSkippedWrites tells that the kept member lacks a key of another one, although its own log may end with a put of it.
 // A member that joins may get that log instead of the database, and would then differ again.
 func (s *Cluster) HasSkippedWrites(kept, other *Record) (bool, error) {
 	if kept.Values == nil || other.Values == nil || kept.Cluster != other.Cluster {
@@ -129,8 +130,8 @@ func (s *Cluster) HasSkippedWrites(kept, other *Record) (bool, error) {
 		for _, key := range entry.Keys {
 			_, isKept := kept.Values[key]
 			_, isOnOther := other.Values[key]
-			isAppliedPut := entry.Index <= kept.findApplied() && strings.HasPrefix(entry.What, "put ")
-			if isAppliedPut && isOnOther && !isKept && !seen[key] {
+			mayHavePut := entry.Index <= kept.findApplied() && !strings.HasPrefix(entry.What, "delete ")
+			if mayHavePut && isOnOther && !isKept && !seen[key] {
 				return true, err
 			}
 			seen[key] = true
