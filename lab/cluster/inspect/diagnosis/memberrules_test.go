@@ -54,7 +54,10 @@ func TestAStoppedMemberIsStartedOnlyIfThatIsSafe(t *testing.T) {
 func TestAMemberGetsNewDataOnlyFromAQuorum(t *testing.T) {
 	check := openSiteRules(t)
 	s := newRuleSite().wiped(3)
-	check("without data", s, "now m3 [Rebuild]", "is the disk mounted?", "findmnt", "only if its data is lost", "!emove")
+	check("without data", s, "now m3 [Rebuild]", "is the disk mounted?", "df -h", "only if its data is lost", "!emove")
+	s.m3.HasDir = true
+	check("its directory is empty", s, "findmnt")
+	s.m3.HasDir = false
 	s.m3.Supervision.NoShell = true
 	s.m3.Cause = cause.Cause{Kind: cause.Permission, Line: "/var/lib/etcd: permission denied"}
 	check("a rebuild creates the directory", s, "new volume?", "!Before:")

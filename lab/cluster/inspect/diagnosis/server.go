@@ -161,8 +161,12 @@ func (c *cluster) adviseSearch(s server) []lab.Advice {
 			return lab.Comments(path.Dir(x.Member) + " has data of this cluster. If it is this member's, set data-dir to that directory")
 		}
 	}
+	look := query("findmnt", "--target", s.DataDir)
+	if !s.HasDir { // findmnt would fail without a word.
+		look = query("df", "-h")
+	}
 	fix := []lab.Advice{lab.Comment("find its data before you start it: is the disk mounted? Was another directory used before?"),
-		query("findmnt", "--target", s.DataDir), lab.Comment("an etcd without data could bootstrap an empty cluster")}
+		look, lab.Comment("an etcd without data could bootstrap an empty cluster")}
 	if s.Supervision.NoShell {
 		fix = lab.Comments("has it got a new volume? If the old one still exists, give it that again")
 	}
