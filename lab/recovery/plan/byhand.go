@@ -79,15 +79,28 @@ func listUnconditional(fix []lab.Advice) (acts []lab.Act) {
 
 // listStops returns nothing unless the person has something to fix. Otherwise the members stay as they are until a plan stops them.
 func (b *byHand) listStops() (stops []diagnosis.Finding) {
-	if !slices.ContainsFunc(b.listActs(), harm.Unblocks) {
+	fixes := slices.DeleteFunc(b.listActs(), func(act lab.Act) bool { return !harm.Unblocks(act) })
+	if len(fixes) == 0 {
 		return nil
 	}
-	for _, h := range b.findHarms(b.Cluster, lab.NewAct(lab.VerbUnblock)) {
+	for _, h := range b.findHarms(b.Cluster, joinFixes(fixes)) {
 		for _, host := range h.Members {
 			stops = append(stops, b.NewStop(host, "stop its etcd before you fix anything else, or it "+h.Explain(), b.destroysData(host)))
 		}
 	}
 	return stops
+}
+
+// joinFixes returns one act for all of them. It names no members if one fix may unblock any.
+func joinFixes(fixes []lab.Act) lab.Act {
+	joined := lab.NewAct(lab.VerbUnblock)
+	for _, fix := range fixes {
+		if fix.Verb != lab.VerbUnblock || len(fix.Members) == 0 {
+			return lab.NewAct(lab.VerbUnblock)
+		}
+		joined.Members = append(joined.Members, fix.Members...)
+	}
+	return joined
 }
 
 func (b *byHand) destroysData(stopped ...string) bool {

@@ -84,7 +84,8 @@ func (s *script) newOperation(w *world, p *plan.Planner, request plan.Request) (
 	case plan.AddMembers:
 		p.IsChosen = request.Force
 		d, err := p.Grow(request.Size, named)
-		if slices.ContainsFunc(w.hosts, func(h host) bool { return h.cut }) { // the operation connects to all peers first
+		isCut := func(name string) bool { return w.hosts[indexOf(name)].cut }
+		if slices.ContainsFunc(slices.Concat(named, d.Was.Members.Names()), isCut) { // the operation connects to all peers first
 			err = cmp.Or(err, lab.Failf("it can't reach the members"))
 		}
 		return &members.Grow{Decided: d}, err

@@ -5,6 +5,7 @@ import (
 	"testing"
 
 	"github.com/etcdrill/etcdrill/lab"
+	"github.com/etcdrill/etcdrill/lab/cluster/inspect/cause"
 	"github.com/etcdrill/etcdrill/lab/cluster/inspect/harm"
 	"github.com/etcdrill/etcdrill/lab/cluster/inspect/survey"
 	"github.com/etcdrill/etcdrill/lab/etcd/datadir"
@@ -43,6 +44,14 @@ func outdateTwo(c *harm.Cluster) {
 	}
 }
 
+// blockSecond lets m1 answer without a leader, and m2 fail to start. Both have older disks.
+func blockSecond(c *harm.Cluster) {
+	outdateTwo(c)
+	c.Members[0].PID = 7
+	c.Members[0].Answer.Status.Up = true
+	c.Members[1].Cause.Kind = cause.UnknownFlag
+}
+
 func TestEachRuleSaysYesAndNo(t *testing.T) {
 	act := lab.NewAct
 	asIs := func(*harm.Cluster) {}
@@ -67,6 +76,12 @@ func TestEachRuleSaysYesAndNo(t *testing.T) {
 			acts: []lab.Act{act(lab.VerbRestart, "m1")}, want: harm.CannotStartAgain},
 		{name: "equal disks start", spoil: stopAll, acts: []lab.Act{act(lab.VerbStart, "m1", "m2")}},
 		{name: "old disks start", spoil: outdateTwo, acts: []lab.Act{act(lab.VerbStart, "m1")}, want: harm.LosesWrites},
+		{name: "a stopped one is fixed", spoil: blockSecond, acts: []lab.Act{act(lab.VerbUnblock, "m2")}},
+		{name: "the network is fixed", spoil: blockSecond, acts: []lab.Act{act(lab.VerbUnblock)}, want: harm.LosesWrites},
+		{name: "a looping one is fixed", acts: []lab.Act{act(lab.VerbUnblock, "m2")}, want: harm.LosesWrites, spoil: func(c *harm.Cluster) {
+			blockSecond(c)
+			c.Members[1].Starting = true
+		}},
 		{name: "the newest starts", spoil: outdateTwo, acts: []lab.Act{act(lab.VerbStart, "m3")}},
 		{name: "the newest is given up", spoil: outdateTwo, acts: []lab.Act{act(lab.VerbGiveUp, "m3"), act(lab.VerbStart, "m1")}},
 		{name: "restored members start", spoil: outdateTwo, acts: []lab.Act{act(lab.VerbRestore, "m1", "m2"), act(lab.VerbStart, "m1")}},

@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"github.com/etcdrill/etcdrill/lab"
+	"github.com/etcdrill/etcdrill/lab/cluster/inspect/cause"
 	"github.com/etcdrill/etcdrill/lab/cluster/inspect/survey"
 )
 
@@ -18,7 +19,7 @@ func (s *state) check(act lab.Act, targets []*member) []Harm {
 	case lab.VerbRestart:
 		return slices.Concat(checkStop(targets), s.checkRestart(targets), s.checkUnblocking())
 	case lab.VerbUnblock:
-		return s.checkUnblocking()
+		return s.checkFix(targets)
 	case lab.VerbRestore:
 		return s.checkRestore()
 	case lab.VerbRejoin:
@@ -56,6 +57,20 @@ func (s *state) checkStart(act lab.Act, targets []*member) []Harm {
 
 func (s *state) checkUnblocking() []Harm {
 	return s.explainRisks(func(r risk) bool { return r.member.active })
+}
+
+// checkFix spares the members that answer, if the fix only lets others start, and each of those is stopped or must be.
+func (s *state) checkFix(targets []*member) []Harm {
+	all := s.checkUnblocking()
+	mayReachPeers := func(m *member) bool {
+		failsToStart := m.Cause.Kind != "" && m.Cause.Kind != cause.PeerCertificate && !m.Answer.Status.Up
+		mustStop := slices.ContainsFunc(all, func(h Harm) bool { return slices.Contains(h.Members, m.Host) })
+		return !failsToStart || m.active && !mustStop
+	}
+	if len(targets) == 0 || slices.ContainsFunc(targets, mayReachPeers) {
+		return all
+	}
+	return s.explainRisks(func(r risk) bool { return r.member.active && !r.member.Answer.Status.Up })
 }
 
 func (s *state) checkRestart(targets []*member) (harms []Harm) {
