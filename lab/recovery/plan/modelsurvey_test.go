@@ -280,7 +280,7 @@ func (w *world) examine(s *survey.Cluster) (*diagnosis.Survey, diagnosis.Diagnos
 }
 
 func (w *world) readCertificate(on *found.Host) {
-	certificate := found.Certificate{For: "certificate", Renew: "by hand", Until: time.Unix(0, 0)}
+	certificate := found.Certificate{For: "certificate", Renew: "by hand", Until: time.Unix(0, 0), ForPeers: true}
 	if w.isK3s {
 		certificate.Manager = on.Servers[0].Manager
 	}

@@ -354,3 +354,14 @@ func TestOnlyANewDatabaseMayBeGivenUpForAFreshStart(t *testing.T) {
 	s.m1.Stored.Size *= 2
 	check("a later one", s.diagnose(), "!never held keys")
 }
+
+func TestOnlyAnExpiredPeerCertificateProvesAMemberDown(t *testing.T) {
+	for _, forPeers := range []bool{false, true} {
+		s := newRuleSite()
+		s.m3.Answer = survey.Answer{Refusal: etcd.NeedsClient}
+		s.h3.Certificates = []found.Certificate{{File: "/old.crt", Until: today.AddDate(0, 0, -1), ForPeers: forPeers}}
+		if down := s.Diagnose().ListGroups()[0].Members[2].Down; down != forPeers {
+			t.Errorf("an expired certificate, for peers %t: down is %t", forPeers, down)
+		}
+	}
+}

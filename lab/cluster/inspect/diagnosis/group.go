@@ -51,7 +51,8 @@ func (c *cluster) asGroup() Group {
 
 func (c *cluster) asMember(s server) harm.Member {
 	m := harm.Member{Record: &s.Record, Host: s.host.Name, ID: s.Member, Unmounted: s.Unmounted}
-	isRefused := !isServing(m.Record) && slices.ContainsFunc(s.host.Certificates, c.hasExpired)
+	keepsPeersApart := func(x found.Certificate) bool { return x.ForPeers && c.hasExpired(x) }
+	isRefused := !isServing(m.Record) && slices.ContainsFunc(s.host.Certificates, keepsPeersApart)
 	m.Down = isDown(m.Record) || isLeaderless(m.Record) || isRefused
 	m.IsUncompared = c.survey.Uncompared[s.key()] != ""
 	// The start script of a platform, like that setting, joins a cluster and founds none.

@@ -32,6 +32,8 @@ type Certificate struct {
 	Problem string       // why it can't be read
 	Manager *Manager     // that renews it; nil if it is unknown
 	Fix     []lab.Advice // how to renew it, if neither its manager nor etcdrill does
+	// ForPeers says that etcd's peers refuse each other once it has expired.
+	ForPeers bool `json:",omitempty"`
 
 	optional bool // it need not exist
 }
@@ -83,8 +85,8 @@ func (o *Host) listCertificates() (all []Certificate) {
 		for _, c := range []Certificate{
 			{File: s.Settings.Cert, For: "etcd server certificate", Renew: "etcd-server"},
 			{File: s.Settings.CA, For: "etcd CA certificate"},
-			{File: s.Settings.All["peer-transport-security/cert-file"], For: "etcd peer certificate", Renew: "etcd-peer"},
-			{File: s.Settings.All["peer-transport-security/trusted-ca-file"], For: "etcd CA certificate"},
+			{File: s.Settings.All["peer-transport-security/cert-file"], For: "etcd peer certificate", Renew: "etcd-peer", ForPeers: true},
+			{File: s.Settings.All["peer-transport-security/trusted-ca-file"], For: "etcd CA certificate", ForPeers: true},
 		} {
 			c.File, c.Manager = s.HostPath(c.File), s.Manager
 			all = append(all, c)
@@ -143,6 +145,7 @@ func (o *Host) readCertificates(ctx context.Context, h lab.Host, all []Certifica
 	h = fetch(ctx, h, names...)
 	for _, name := range names {
 		c := all[slices.IndexFunc(all, func(c Certificate) bool { return c.File == name })]
+		c.ForPeers = slices.ContainsFunc(all, func(use Certificate) bool { return use.File == name && use.ForPeers })
 		data, err := lab.ReadFile(ctx, h, name)
 		if c.optional && errors.Is(err, fs.ErrNotExist) {
 			continue
