@@ -55,7 +55,7 @@ type Log struct {
 	// Damaged says that the files were read and are no WAL that etcd accepts. All else is empty then.
 	Damaged bool
 	// HasHole says that synced entries follow what etcd takes for the end, and that its next start would cut them off. It means
-	// nothing for a member that runs, whose files grow while they are read.
+	// nothing for a member that runs, whose files grow while they are read. See ReadStoppedLog.
 	HasHole bool `json:",omitempty"`
 	// v2Written has the paths that clients have written with the API v2 after the last raft snapshot.
 	v2Written []string

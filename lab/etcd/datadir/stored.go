@@ -87,6 +87,16 @@ func (f DataFiles) ReadLog(ctx context.Context, m *lab.Node) (Log, error) {
 	return log, err
 }
 
+// ReadStoppedLog is ReadLog for files that no etcd writes to. Only there does a hole prove damage: etcd would start, but
+// without acknowledged writes.
+func (f DataFiles) ReadStoppedLog(ctx context.Context, m *lab.Node) (Log, error) {
+	log, err := f.ReadLog(ctx, m)
+	if err == nil && log.HasHole {
+		return Log{}, fmt.Errorf("WAL: %w: it has a hole after entry %d", ErrDamagedWAL, log.End.Index)
+	}
+	return log, err
+}
+
 // readRaftSnapshot reads the .snap file with an index. It returns nil if that is missing or damaged.
 func readRaftSnapshot(ctx context.Context, m *lab.Node, index uint64) (*raftpb.SnapshotMetadata, error) {
 	const script = `set -- "$1"/*-"$2".snap; ! exists "$1" || must cat -- "$1"`

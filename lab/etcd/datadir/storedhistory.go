@@ -30,7 +30,7 @@ func FindStoredHistory(ctx context.Context, c *lab.Cluster, stopped, running *la
 		return findPartedChanges(ctx, c, stopped, running), ctx.Err()
 	}
 	if log.End == (Position{}) {
-		log, err = ReadStoredLog(ctx, stopped)
+		log, err = DataFiles{}.ReadStoppedLog(ctx, stopped)
 	}
 	if err != nil {
 		only = findPartedChanges(ctx, c, stopped, running)

@@ -2,6 +2,9 @@ package datadir
 
 import (
 	"bytes"
+	"errors"
+	"os"
+	"path/filepath"
 	"slices"
 	"strings"
 	"testing"
@@ -9,6 +12,10 @@ import (
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 	"go.etcd.io/etcd/server/v3/storage/wal"
 	"go.etcd.io/raft/v3/raftpb"
+
+	"github.com/etcdrill/etcdrill/fixtures/testenv"
+	"github.com/etcdrill/etcdrill/lab"
+	"github.com/etcdrill/etcdrill/lab/etcd/settings"
 )
 
 func TestOnlyLaterSavesTellAHoleFromAPowerCut(t *testing.T) {
@@ -41,5 +48,28 @@ func TestOnlyLaterSavesTellAHoleFromAPowerCut(t *testing.T) {
 		if err := read.add(bytes.NewReader(file)); err != nil || read.hasHole != c.want || read.end.Index != 1 {
 			t.Errorf("%s: a hole %t, the end %s, %v", name, read.hasHole, read.end, err)
 		}
+	}
+}
+
+func TestAHoleIsDamageOnlyInFilesThatNobodyWrites(t *testing.T) {
+	t.Parallel()
+	logs, err := SeedWAL(settings.Join{Cluster: map[string]string{"m1": "http://192.0.2.1:2380"}, Token: "t", State: settings.StateNew})
+	testenv.Must(t, err)
+	var later journal
+	for index := range uint64(2) {
+		later.addEntry(1, index+5, raftpb.EntryNormal, Marshal(t, &pb.InternalRaftRequest{Put: &pb.PutRequest{Key: []byte("k")}}))
+		later.add(wal.StateType, &raftpb.HardState{Term: new(uint64(1)), Vote: new(uint64(0)), Commit: new(uint64(1))})
+	}
+	m := &lab.Node{Name: "m1", Host: testenv.Host{}, Etcd: lab.Etcd{DataDir: t.TempDir()}}
+	file := filepath.Join(UsualWAL(m.Etcd.DataDir), filepath.Base(FirstWAL))
+	testenv.Must(t, os.MkdirAll(filepath.Dir(file), 0o700))
+	zeros := make([]byte, 1024)
+	testenv.Must(t, os.WriteFile(file, slices.Concat(logs["m1"], zeros, later.data, zeros), 0o600))
+
+	if _, err := ReadStoredLog(t.Context(), m); err != nil {
+		t.Errorf("while etcd may write: %v", err)
+	}
+	if _, err := (DataFiles{}).ReadStoppedLog(t.Context(), m); !errors.Is(err, ErrDamagedWAL) {
+		t.Errorf("after a stop: got %v, want %v", err, ErrDamagedWAL)
 	}
 }

@@ -245,7 +245,7 @@ func ReadOnlyCopy(ctx context.Context, m *lab.Node, dir string, clusters []strin
 
 // findKeptV2Keys finds the v2 keys in old data. No restored cluster has them.
 func findKeptV2Keys(ctx context.Context, data *lab.Node) (datadir.OnlyCopy, error) {
-	log, err := datadir.ReadStoredLog(ctx, data)
+	log, err := datadir.DataFiles{}.ReadStoppedLog(ctx, data)
 	keys := datadir.FindV2Keys(ctx, data, log)
 	if !keys.Any() && len(survey.FindV2Servers(ctx, []*lab.Node{data})) == 0 {
 		return datadir.OnlyCopy{}, err // newer etcd versions may have no such store

@@ -160,10 +160,12 @@ func (r *Record) readLog(ctx context.Context, m *lab.Node) (err error) {
 		return nil
 	}
 	r.Log, err = once(&r.read.log, func() (datadir.Log, error) {
-		log, isBad, err := datadir.ReadOnBadDisk(func() (datadir.Log, error) { return r.Stored.ReadLog(ctx, m) })
+		read := r.Stored.ReadStoppedLog
+		if r.Runs() {
+			read = r.Stored.ReadLog
+		}
+		log, isBad, err := datadir.ReadOnBadDisk(func() (datadir.Log, error) { return read(ctx, m) })
 		switch {
-		case err == nil && log.HasHole && !r.Runs(): // etcd would start, but without acknowledged writes.
-			return datadir.Log{Damaged: true}, nil
 		case err == nil:
 			return log, nil
 		case errors.Is(err, datadir.ErrUnread) && !isBad:
