@@ -32,10 +32,12 @@ func (s *Session) checkNextStarts(ctx context.Context, args any) error {
 			return nextstart.CheckAgain(ctx, e, members)
 		}
 		return nextstart.Check(ctx, e, members)
-	case *action.Stop, *action.Restart, *fault.Crash, *fault.Stop:
+	case *action.Stop:
 		return nextstart.Check(ctx, e, members)
+	case *action.Restart, *fault.Crash, *fault.Stop:
+		return cmp.Or(nextstart.Check(ctx, e, members), checkWALs(ctx, e, members))
 	case *fault.PowerOff:
-		return nextstart.CheckPowerCut(ctx, e, members)
+		return cmp.Or(nextstart.CheckPowerCut(ctx, e, members), checkWALs(ctx, e, members))
 	case lab.Fault:
 		if isMemoryLimit(step) {
 			return nextstart.Check(ctx, e, members)
@@ -45,6 +47,10 @@ func (s *Session) checkNextStarts(ctx context.Context, args any) error {
 		}
 	}
 	return nil
+}
+
+func checkWALs(ctx context.Context, e *lab.Env, members []*lab.Node) error {
+	return lab.Each(members, func(_ int, m *lab.Node) error { return nextstart.CheckWAL(ctx, e, m) })
 }
 
 // isMemoryLimit tells whether a fault may kill its members although it is no crash.

@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"github.com/etcdrill/etcdrill/lab"
+	"github.com/etcdrill/etcdrill/lab/cluster/inspect/nextstart"
 	"github.com/etcdrill/etcdrill/lab/cluster/inspect/survey"
 	"github.com/etcdrill/etcdrill/lab/cluster/operation"
 	"github.com/etcdrill/etcdrill/lab/etcd"
@@ -57,6 +58,9 @@ func (c *StepBuilder) StopMember(name, why string) {
 		Acts:     on(name, lab.VerbStop),
 		Restarts: []*lab.Node{m},
 		Before: func(ctx context.Context, e *lab.Env) error {
+			if err := nextstart.CheckWAL(ctx, e, m); err != nil {
+				return err
+			}
 			if !others.Forecast().Quorate() {
 				return nil // without a quorum, the next check could not be made after a stop
 			}
