@@ -14,7 +14,7 @@ func adviseLeftOut(o plan.Option, members survey.Records, hosts []found.Host) st
 	var away, vacated []string
 	for _, r := range members.Where(func(r *survey.Record) bool { return r.Unread != nil && !r.Unread.Answered }) {
 		away = append(away, r.Name)
-		if at := slices.IndexFunc(hosts, func(h found.Host) bool { return h.Problem == "" && h.IsAt(r.PeerURLs) }); at >= 0 {
+		if at := slices.IndexFunc(hosts, func(h found.Host) bool { return h.IsVacant() && h.IsAt(r.PeerURLs) }); at >= 0 {
 			vacated = append(vacated, hosts[at].Name)
 		}
 	}

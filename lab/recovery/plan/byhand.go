@@ -102,6 +102,9 @@ func (b *byHand) findHarmsAfterSaves(fix lab.Act) harm.Harms {
 			saves = append(saves, listUnconditional(f.Fix)...)
 		}
 	}
+	if len(saves) == 0 {
+		return nil
+	}
 	harms := b.findHarms(b.Cluster, append(saves, fix)...)
 	return slices.DeleteFunc(harms, func(h harm.Harm) bool { return h.Act < len(saves) })
 }

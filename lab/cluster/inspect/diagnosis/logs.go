@@ -43,7 +43,8 @@ func (c *cluster) checkLiveWALs(ctx context.Context, clients *lab.Cluster) {
 	ctx, cancel := clients.WithTimeout(ctx, hostLimit)
 	defer cancel()
 	_ = lab.Each(c.servers, func(i int, s server) error {
-		if !s.NextStart.Tested || s.Data != survey.Present || s.Volatile.Why != "" || s.NewWAL {
+		restartsFromItsWAL := s.Data == survey.Present && s.Volatile.Why == "" && !s.NewWAL
+		if !s.NextStart.Tested || !restartsFromItsWAL {
 			return nil
 		}
 		switch err := datadir.CheckLiveWAL(ctx, clients.Nodes[i], s.Answer.Status.Applied); {

@@ -105,7 +105,7 @@ func (c *cluster) locate(listed etcd.Listed) member {
 	m := member{Listed: listed, name: listed.Name}
 	m.record = &survey.Record{PID: survey.SomePID, Problem: "it is on none of the hosts", Lost: c.isUnreached(listed)}
 	h := c.findHost(c.survey.Hosts, listed)
-	if h != nil && h.Problem == "" && len(h.Servers) == 0 && listed.Started() {
+	if h != nil && h.IsVacant() && listed.Started() {
 		m.vacated = h
 	}
 	switch {

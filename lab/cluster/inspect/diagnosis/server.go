@@ -160,7 +160,8 @@ func (c *cluster) explainStopped(s server, name string) Finding {
 func (c *cluster) adviseFreshStart(s server) []lab.Advice {
 	const newDatabase = 16 << 10 // The first transaction enlarges it.
 	isAlone := len(c.servers) == 1 && len(s.Configured) <= 1
-	if !isAlone || s.Stored.WAL || s.Stored.Size == 0 || s.Stored.Size > newDatabase {
+	hasNewDatabase := s.Stored.Size > 0 && s.Stored.Size <= newDatabase
+	if !isAlone || s.Stored.WAL || !hasNewDatabase {
 		return nil
 	}
 	choice := lab.Comment("it has no WAL and the smallest database, as after a crash in its first start. Only if it never held keys:")

@@ -46,10 +46,8 @@ func (o *Host) findCopies(ctx context.Context, h lab.Host) []Copy {
 			beside = append(beside, path.Dir(s.DataDir))
 		}
 	}
-	if len(o.Servers) == 0 { // What has started a member may be gone, and its data still there.
-		own = []string{"/var/lib"}
-	}
-	if len(own) == 0 {
+	// A host without servers is searched too: what has started a member may be gone, and its data still there.
+	if len(own) == 0 && len(o.Servers) > 0 {
 		return nil
 	}
 

@@ -8,7 +8,7 @@ search() {
 		-o -type d -name snap -print 2>/dev/null
 }
 {
-	search "$@"
+	[ $# = 0 ] || search "$@"
 	# shellcheck disable=SC2046 # one word for each mount point
 	search /var/lib /var/backups /var/tmp /root /tmp /srv /opt /mnt /media /data* /backup* /home /etc/kubernetes \
 		$(must awk '$3 ~ /^(ext[34]|xfs|btrfs|zfs)$/ && $2 != "/" && $2 !~ /kubelet|docker|container|etcdrill/ {print $2}' /proc/mounts)

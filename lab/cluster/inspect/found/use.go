@@ -120,6 +120,9 @@ func (h *Host) Resolve(raw string) string {
 	return u.String()
 }
 
+// IsVacant tells that the host was read, and that nothing on it runs or starts etcd.
+func (h *Host) IsVacant() bool { return h.Problem == "" && len(h.Servers) == 0 }
+
 // IsAt tells whether one of the URLs is that of the host.
 func (h *Host) IsAt(urls []string) bool {
 	return slices.ContainsFunc(urls, func(raw string) bool {
