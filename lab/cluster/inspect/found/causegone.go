@@ -104,6 +104,7 @@ func (s *Server) hasRoomAgain(ctx context.Context, h lab.Host) bool {
 		return false
 	}
 	const script = `for dir in "$2" "$3"; do
+	until [ -e "$dir" ]; do dir=$(dirname -- "$dir"); done # A first start may not have got as far as making it.
 	read -r blocks size inodes free <<END
 $(stat -f -c '%a %S %c %d' -- "$dir")
 END

@@ -48,3 +48,12 @@ func TestCauseIsGoneOnlyAfterItsFix(t *testing.T) {
 		}
 	}
 }
+
+func TestRoomIsMeasuredWhereTheWALWouldBeMade(t *testing.T) {
+	testenv.NeedsLinux(t, "it runs the stat of GNU")
+	s := &Server{DataDir: t.TempDir()}
+	s.WALDir = filepath.Join(s.DataDir, "member", "wal")
+	if !s.hasRoomAgain(t.Context(), shellHost{}) {
+		t.Error("a WAL that doesn't exist yet has no room")
+	}
+}
