@@ -170,9 +170,10 @@ raise_quota() {
 	systemctl daemon-reload
 }
 has_raised_quota() {
-	local flags=()
+	local flags=() apart
 	[ "$scheme" = http ] || flags=(--cacert "$pki/ca.crt" --cert "$own/client.pem")
-	curl -sf --noproxy '*' "${flags[@]}" "$scheme://$ip:2379/metrics" | grep -x 'etcd_server_quota_backend_bytes 8e+06'
+	apart=$(sed -n 's/^listen-client-http-urls=//p' $own/settings) # Then the client port has only gRPC.
+	curl -sf --noproxy '*' "${flags[@]}" "${apart:-$scheme://$ip:2379}/metrics" | grep -x 'etcd_server_quota_backend_bytes 8e+06'
 }
 
 drop_in() { # NAME LINE...
