@@ -35,6 +35,11 @@ func (s source) isOnDisk() bool { return s.origin == fromFile || s.origin == fro
 
 // Choose finds and parses what was chosen. Every problem of every file is in the error.
 func Choose(a *cli.App, c *Choice, args []string) ([]*lab.Drill, error) {
+	return chooseChecked(a, c, args, func(*lab.Drill) error { return nil })
+}
+
+// chooseChecked is Choose with a further check of each drill that can be read. Its error has the mistakes of all files.
+func chooseChecked(a *cli.App, c *Choice, args []string, check func(*lab.Drill) error) ([]*lab.Drill, error) {
 	sources, err := c.findSources(a, args)
 	if err != nil {
 		return nil, err
@@ -43,6 +48,9 @@ func Choose(a *cli.App, c *Choice, args []string) ([]*lab.Drill, error) {
 	var problems []error
 	for _, s := range sources {
 		d, err := drill.Parse(s.file, s.text, a.Parts.Catalog, c.set)
+		if err == nil {
+			err = check(d)
+		}
 		drills = append(drills, d)
 		problems = append(problems, err)
 	}

@@ -115,11 +115,8 @@ func (a commands) validate() *cobra.Command {
 		Short: "Find all mistakes in drill files",
 		RunE: func(_ *cobra.Command, args []string) error {
 			a.SayClusterIsUnused("")
-			ds, err := Choose(a.App, &c, args)
+			ds, err := chooseChecked(a.App, &c, args, validate.Drill)
 			if err != nil {
-				return err
-			}
-			if err := refuseProblems(ds, validate.Drill); err != nil {
 				return err
 			}
 			var valid []map[string]any
