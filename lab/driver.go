@@ -277,3 +277,10 @@ type Injection struct {
 	Errno string        // such as "EIO": the call fails instead
 	After int           // let this many calls pass first
 }
+
+// Delays is what an injection has done to the process of one host.
+type Delays struct {
+	IsAttached bool          // the injection is in place; all else is zero if it is not
+	Finished   int           // calls that were delayed in full
+	Held       time.Duration // how long the present call has been waiting; 0: there is none
+}

@@ -9,7 +9,6 @@ import (
 
 	"github.com/etcdrill/etcdrill/drivers/internal/proxy"
 	"github.com/etcdrill/etcdrill/drivers/internal/rpc"
-	"github.com/etcdrill/etcdrill/drivers/internal/strace"
 	"github.com/etcdrill/etcdrill/lab"
 )
 
@@ -190,11 +189,10 @@ func (t Tracer) Hits(ctx context.Context, owner string) (sum int, err error) {
 	return sum, err
 }
 
-// ReadDelays tells how many calls on a host the owner's injection has delayed in full, and how long it has held the present one.
-func (t Tracer) ReadDelays(ctx context.Context, owner, host string) (finished int, held time.Duration, err error) {
-	var delays strace.Delays
+// ReadDelays tells what the owner's injection has done on a host.
+func (t Tracer) ReadDelays(ctx context.Context, owner, host string) (delays lab.Delays, err error) {
 	err = t.ask(ctx, host, rpc.MethodDelays, rpc.Params{Owner: owner}, &delays)
-	return delays.Finished, delays.Held, err
+	return delays, err
 }
 
 // DNS is a lab.DNS: each host's server serves what all serve.

@@ -4,23 +4,19 @@ import (
 	"bufio"
 	"regexp"
 	"time"
+
+	"github.com/etcdrill/etcdrill/lab"
 )
 
-// Delays is what an injection has done to the process of one host.
-type Delays struct {
-	Finished int           // calls that were delayed in full
-	Held     time.Duration // how long the present call has been waiting; 0: there is none
-}
-
 // ReadDelays is zero unless the host has an injection of owner.
-func (t *Traces) ReadDelays(owner, host string) Delays {
+func (t *Traces) ReadDelays(owner, host string) lab.Delays {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	tr := t.all[host]
 	if tr == nil || tr.owner != owner {
-		return Delays{}
+		return lab.Delays{}
 	}
-	delays := Delays{Finished: int(tr.hits.Load())}
+	delays := lab.Delays{IsAttached: true, Finished: int(tr.hits.Load())}
 	if since := tr.heldSince.Load(); since != nil {
 		delays.Held = time.Since(*since)
 	}

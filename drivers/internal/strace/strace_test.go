@@ -75,7 +75,7 @@ func TestACallIsSeenWhileItIsHeld(t *testing.T) {
 		}
 		return nil
 	})
-	if got := traces.ReadDelays("another", "m1"); got != (Delays{}) {
+	if got := traces.ReadDelays("another", "m1"); got != (lab.Delays{}) {
 		t.Errorf("another owner gets %+v", got)
 	}
 }

@@ -104,14 +104,14 @@ func countHits(ctx context.Context, e *lab.Env) (int, error) {
 
 // delayReader is a lab.Tracer that also knows about a call that has not returned yet.
 type delayReader interface {
-	// ReadDelays tells how many calls on a host the owner's injection has delayed in full, and how long it has held the present one.
-	ReadDelays(ctx context.Context, owner, host string) (finished int, held time.Duration, err error)
+	// ReadDelays tells what the owner's injection has done on a host.
+	ReadDelays(ctx context.Context, owner, host string) (lab.Delays, error)
 }
 
-func readDelays(ctx context.Context, e *lab.Env, m *lab.Node) (finished int, held time.Duration, err error) {
+func readDelays(ctx context.Context, e *lab.Env, m *lab.Node) (lab.Delays, error) {
 	reader, ok := e.Tracer.(delayReader)
 	if !ok {
-		return 0, 0, errors.ErrUnsupported
+		return lab.Delays{}, errors.ErrUnsupported
 	}
 	return reader.ReadDelays(ctx, e.Owner, m.Host.Name())
 }

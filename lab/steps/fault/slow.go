@@ -74,7 +74,7 @@ func (f *Slow) Verify(ctx context.Context, e *lab.Env) (lab.Effect, error) {
 	}
 	switch {
 	case len(open) == 0 && l.active:
-		return report(lab.Unclear, "none of the slowed links has two running members")
+		return report(lab.Active, "the rules are in place, but none of the slowed links has two running members")
 	case len(open) == 0:
 		return report(lab.Healed, "no rule is left, and none of the slowed links has two running members")
 	case f.Delay == 0 && l.active:

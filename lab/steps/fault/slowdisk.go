@@ -66,7 +66,7 @@ func (f *SlowDisk) Verify(ctx context.Context, e *lab.Env) (lab.Effect, error) {
 		if !st.Running {
 			return report(lab.Healed, "%s is not running, so nothing is delayed", m.Name)
 		}
-		if _, _, err := readDelays(ctx, e, m); err == nil && !hasTime(ctx, 2*f.requestLimit(e)) {
+		if _, err := readDelays(ctx, e, m); err == nil && !hasTime(ctx, 2*f.requestLimit(e)) {
 			return f.verifyQuickly(ctx, e, m)
 		}
 		return f.verifyByMetrics(ctx, e, m, before)
@@ -106,13 +106,25 @@ func (f *SlowDisk) verifyByMetrics(ctx context.Context, e *lab.Env, m *lab.Node,
 	return report(lab.Unclear, "%s; %d calls delayed so far", text, after)
 }
 
-// verifyUnmeasured is for a stall that outlasts etcd's request timeout, or blocks its metrics. The proof is then a call
-// that the tracer has delayed in full.
+// verifyUnmeasured is for a stall that outlasts etcd's request timeout or blocks its metrics, and for a member that another
+// fault keeps from writing. Then only the tracer can tell.
 func (f *SlowDisk) verifyUnmeasured(ctx context.Context, e *lab.Env, m *lab.Node, why error) (lab.Effect, error) {
-	if finished, _, err := readDelays(ctx, e, m); err == nil && finished > 0 {
-		return f.reportDelayed(m, finished)
+	switch delays, err := readDelays(ctx, e, m); {
+	case err != nil:
+	case delays.Finished > 0:
+		return f.reportDelayed(m, delays.Finished)
+	case !delays.IsAttached:
+		return report(lab.Healed, "%s: no %s is held any more", m.Name, f.disk())
+	case delays.Held == 0 && getsNoEntries(ctx, e, m):
+		return report(lab.Active, "%s: each %s will be held for %s, but it follows no leader, and so makes none", m.Name, f.disk(), f.Delay)
 	}
 	return report(lab.Unclear, "%s: %s", m.Name, why)
+}
+
+// getsNoEntries tells whether a member is seen to be silent or without a leader.
+func getsNoEntries(ctx context.Context, e *lab.Env, m *lab.Node) bool {
+	status, isKnown := lab.FindStatus(e.Look(ctx), m.Name)
+	return isKnown && status.Leader == "" && ctx.Err() == nil
 }
 
 func (f *SlowDisk) reportDelayed(m *lab.Node, calls int) (lab.Effect, error) {
@@ -122,14 +134,14 @@ func (f *SlowDisk) reportDelayed(m *lab.Node, calls int) (lab.Effect, error) {
 func (f *SlowDisk) verifyQuickly(ctx context.Context, e *lab.Env, m *lab.Node) (lab.Effect, error) {
 	const longEnough = 20 * time.Millisecond
 	f.awaitDelay(ctx, e, []*lab.Node{m}, longEnough, time.Second)
-	finished, held, err := readDelays(ctx, e, m)
+	delays, err := readDelays(ctx, e, m)
 	switch {
 	case err != nil:
 		return lab.Effect{}, err
-	case finished > 0:
-		return f.reportDelayed(m, finished)
-	case held > longEnough:
-		return report(lab.Active, "%s: a %s has been waiting for %s", m.Name, f.disk(), held.Round(time.Millisecond))
+	case delays.Finished > 0:
+		return f.reportDelayed(m, delays.Finished)
+	case delays.Held > longEnough:
+		return report(lab.Active, "%s: a %s has been waiting for %s", m.Name, f.disk(), delays.Held.Round(time.Millisecond))
 	}
 	return report(lab.Unclear, "%s: no %s was delayed", m.Name, f.disk())
 }
@@ -145,7 +157,7 @@ func (f *SlowDisk) awaitDelay(ctx context.Context, e *lab.Env, members []*lab.No
 
 	_ = lab.Until(ctx, "a delayed call", func(ctx context.Context) error {
 		for _, m := range members {
-			if finished, held, err := readDelays(ctx, e, m); err != nil || finished > 0 || held > longerThan {
+			if delays, err := readDelays(ctx, e, m); err != nil || delays.Finished > 0 || delays.Held > longerThan {
 				return nil // Asking again would not cure an error, and the caller meets it too.
 			}
 		}

@@ -137,7 +137,7 @@ func (f *Throttle) Verify(ctx context.Context, e *lab.Env) (lab.Effect, error) {
 	case !l.active:
 		return report(lab.Healed, "%s", strings.TrimSuffix("no rule is left; "+text, "; "))
 	case len(ps) == 0:
-		return report(lab.Unclear, "none of the throttled links has two running members")
+		return report(lab.Active, "the limiters are in place, but each of their links is down or throttled already")
 	}
 	held, err := countHeld(ctx, e, ps)
 	if err != nil {
