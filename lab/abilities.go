@@ -129,3 +129,9 @@ type SteadyCheck interface {
 	// ListSteady returns the processes that the last call was about.
 	ListSteady(*Cluster) ([]*Process, error)
 }
+
+// HistoryCheck is a check that can read from etcd's history whether it also held between its calls.
+type HistoryCheck interface {
+	// HeldBetween is called at the end of `for`, with what the first and the last call have observed.
+	HeldBetween(ctx context.Context, e *Env, first, last Observation) error
+}

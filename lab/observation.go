@@ -13,6 +13,8 @@ type Observation struct {
 	Served bool
 	// Term is the raft term in which that request was served, or 0 if it is unknown.
 	Term uint64
+	// Revision is that of the store when a HistoryCheck read its key, and Modified that of the key's last change, or 0 if it was missing.
+	Revision, Modified int64
 	// Remark qualifies a pass.
 	Remark string
 }
@@ -36,5 +38,13 @@ func (o *Observation) MarkServed(term uint64) {
 func (o *Observation) Remarkf(format string, args ...any) {
 	if o != nil {
 		o.Remark = fmt.Sprintf(format, args...)
+	}
+}
+
+// MarkRead sets Revision and Modified.
+func (o *Observation) MarkRead(revision, modified int64) {
+	if o != nil {
+		o.Revision = revision
+		o.Modified = modified
 	}
 }

@@ -24,6 +24,7 @@ func listAbilities() []reflect.Type {
 		reflect.TypeFor[lab.SlowProver](), reflect.TypeFor[lab.LateStarter](), reflect.TypeFor[lab.EndFinder](),
 		reflect.TypeFor[lab.SteadyCheck](), reflect.TypeFor[lab.ZeroMarker](), reflect.TypeFor[etcd.KeyNamer](),
 		reflect.TypeFor[metrics.Querier](), reflect.TypeFor[operation.Operation](), reflect.TypeFor[json.Marshaler](),
+		reflect.TypeFor[lab.HistoryCheck](),
 	}
 }
 

@@ -1,6 +1,7 @@
 package engine
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"time"
@@ -174,12 +175,14 @@ func (c *checkRun) sustain(ctx context.Context) error {
 	}
 
 	var first lives
+	var firstSeen *lab.Observation
 	for isOver := false; !isOver; isOver = time.Since(begin) >= c.step.For {
 		start := time.Now()
 		if err := c.call(ctx); err != nil {
 			return failAt(start, err)
 		}
 		waits.add(c.called, c.seen)
+		firstSeen = cmp.Or(firstSeen, new(c.seen))
 		if first == nil {
 			var err error
 			if first, err = c.readLives(ctx); err != nil {
@@ -197,6 +200,9 @@ func (c *checkRun) sustain(ctx context.Context) error {
 	if err := c.verifySameLives(ctx, first); err != nil {
 		return err
 	}
+	if err := c.verifyHistory(ctx, *firstSeen); err != nil {
+		return err
+	}
 
 	// One long wait may have filled the time. Only further requests tell an outage from a cluster that is always slow.
 	for waits.needsBaseline() && c.call(ctx) == nil && c.seen.Served {
@@ -211,6 +217,21 @@ func (c *checkRun) sustain(ctx context.Context) error {
 	if doubt, found := waits.findDoubt(); found {
 		const text = "a request waited %s during an election. Other requests were slow too, so that may or may not have been an outage"
 		return failAt(doubt.start, &lab.InconclusiveError{What: fmt.Sprintf(text, doubt.length.Round(time.Millisecond))})
+	}
+	return nil
+}
+
+// verifyHistory looks at what happened between the calls, if etcd has recorded that.
+func (c *checkRun) verifyHistory(ctx context.Context, first lab.Observation) error {
+	check, hasHistory := c.step.Args.(lab.HistoryCheck)
+	if !hasHistory {
+		return nil
+	}
+	ctx, cancel := c.session.Cluster.WithTimeout(ctx, deadlineCheck)
+	defer cancel()
+	e := c.session.env(&c.step, c.step.Name+"-"+c.index, c.journal, c.session.newRand(c.index))
+	if err := check.HeldBetween(ctx, e, first, c.seen); err != nil {
+		return fmt.Errorf("during the %s for which it must hold: %w", c.step.For, err)
 	}
 	return nil
 }

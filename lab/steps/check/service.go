@@ -152,6 +152,13 @@ func (v *Value) describe(e *lab.Env, kv *mvccpb.KeyValue) string {
 	return strings.Join(out, " with ")
 }
 
+func (v *Value) describeWanted(e *lab.Env) string {
+	if v.wantsAbsent() {
+		return "nothing"
+	}
+	return v.describe(e, &mvccpb.KeyValue{Value: []byte(v.Is), Version: v.Version})
+}
+
 func (v *Value) Holds(ctx context.Context, e *lab.Env) error {
 	if !v.OfCluster {
 		v.Key = e.Key(v.Key)
@@ -169,22 +176,23 @@ func (v *Value) Holds(ctx context.Context, e *lab.Env) error {
 	if v.Serializable {
 		opts = append(opts, clientv3.WithSerializable())
 	}
-	want := "nothing"
-	if !v.wantsAbsent() {
-		want = v.describe(e, &mvccpb.KeyValue{Value: []byte(v.Is), Version: v.Version})
-	}
+	want := v.describeWanted(e)
 	wrong, through := "", []string(nil) // the first other answer, and the members that gave it
 	var unclear error
 	for _, m := range nodes {
 		got := ""
 		p := v.ask(ctx, e, m, func(ctx context.Context, cli *clientv3.Client) error {
 			r, err := cli.Get(ctx, v.Key, opts...)
-			if err == nil && len(r.Kvs) > 0 {
-				got = v.describe(e, r.Kvs[0])
-			} else if err == nil {
-				got = v.describe(e, nil)
+			if err != nil {
+				return err
 			}
-			return err
+			var kv *mvccpb.KeyValue
+			if len(r.Kvs) > 0 {
+				kv = r.Kvs[0]
+			}
+			got = v.describe(e, kv)
+			e.Observation.MarkRead(r.Header.Revision, kv.GetModRevision())
+			return nil
 		})
 		switch {
 		case p.answer != accepted:
