@@ -12,8 +12,8 @@ import (
 	"time"
 )
 
-// progressInterval is the time between two notes about a long task.
-const progressInterval = 10 * time.Second
+// ProgressInterval is the time between two notes about a long task.
+const ProgressInterval = 10 * time.Second
 
 // task is work whose progress is shown. It travels in the context, so that the code that moves
 // the data can report to it without knowing what the data is for.
@@ -37,7 +37,7 @@ func (e *Env) ShowProgress(ctx context.Context, host, what string) (_ context.Co
 	}
 	var running sync.WaitGroup
 	running.Go(func() {
-		for tick := time.Tick(progressInterval); ; {
+		for tick := time.Tick(ProgressInterval); ; {
 			select {
 			case <-stopped:
 				return

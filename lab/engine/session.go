@@ -118,14 +118,7 @@ func (s *Session) RunStep(ctx context.Context, step *lab.Step, index string) (er
 	case "exercise":
 		return s.runExercise(ctx, step, index, j)
 	case "repeat":
-		for n := range step.Times {
-			for i := range step.Steps {
-				if err := s.RunStep(ctx, &step.Steps[i], fmt.Sprintf("%s.%d.%d", index, n+1, i+1)); err != nil {
-					return wrapStep(&step.Steps[i], fmt.Sprintf("round %d of %d", n+1, step.Times), err)
-				}
-			}
-		}
-		return nil
+		return s.repeat(ctx, step, index, j)
 	case "parallel":
 		return lab.Each(step.Steps, func(i int, _ lab.Step) error {
 			if err := s.RunStep(ctx, &step.Steps[i], fmt.Sprintf("%s.%d", index, i+1)); err != nil {
@@ -135,6 +128,24 @@ func (s *Session) RunStep(ctx context.Context, step *lab.Step, index string) (er
 		})
 	}
 	return fmt.Errorf("step on line %d: unknown kind %q", step.Line, step.Kind)
+}
+
+// repeat reports its progress itself, because the terminal doesn't show inner steps that pass.
+func (s *Session) repeat(ctx context.Context, step *lab.Step, index string, j *lab.Journal) error {
+	reported := time.Now()
+	for n := range step.Times {
+		round := fmt.Sprintf("round %d of %d", n+1, step.Times)
+		for i := range step.Steps {
+			if time.Since(reported) >= lab.ProgressInterval {
+				j.Add(lab.Event{Kind: lab.EventProgress, Text: "repeat: " + round})
+				reported = time.Now()
+			}
+			if err := s.RunStep(ctx, &step.Steps[i], fmt.Sprintf("%s.%d.%d", index, n+1, i+1)); err != nil {
+				return wrapStep(&step.Steps[i], round, err)
+			}
+		}
+	}
+	return nil
 }
 
 // Ask asks people what will happen, and waits for their answer: one of the choices, if the
