@@ -43,8 +43,7 @@ func listHalts(events []lab.Event) []halt {
 
 func listHalted(fault lab.Event) []string {
 	hitsEtcd := fault.Process == "" || fault.Process == lab.ProgramEtcd
-	isSudden := slices.Contains([]string{"crash", "pause", "wipe", "power-off"}, fault.Name)
-	if fault.Selector == nil || !hitsEtcd || !isSudden {
+	if fault.Selector == nil || !hitsEtcd || !lab.FindHalt(fault.Name).IsSudden {
 		return nil
 	}
 	return fault.Selector.Names

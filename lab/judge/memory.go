@@ -93,8 +93,7 @@ func (c *evaluation) listScrapeGaps(member string, points []metrics.Point) (gaps
 // wasHalted tells whether a fault kept a member from running, in a way that makes requests time out.
 func (c *evaluation) wasHalted(member string, when lab.Span) bool {
 	return slices.ContainsFunc(c.story.faults, func(f lab.FaultReport) bool {
-		halts := f.Kind == "pause" || f.Kind == "power-off"
-		return halts && slices.Contains(f.Targets, member) && overlaps(c.findFaultSpan(f), when)
+		return lab.FindHalt(f.Kind).IsSilent && slices.Contains(f.Targets, member) && overlaps(c.findFaultSpan(f), when)
 	})
 }
 

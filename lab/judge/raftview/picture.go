@@ -131,7 +131,7 @@ func (c *cluster) apply(change change) {
 
 func stopsEtcd(fault *lab.Event) bool {
 	hitsEtcd := fault.Selector != nil && (fault.Process == "" || fault.Process == lab.ProgramEtcd)
-	return hitsEtcd && slices.Contains([]string{"crash", "stop", "pause", "wipe", "power-off"}, fault.Name)
+	return hitsEtcd && lab.FindHalt(fault.Name).Stops
 }
 
 func (c *cluster) draw() Picture {

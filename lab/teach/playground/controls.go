@@ -106,7 +106,7 @@ func listRequests(m raftview.Member) []control {
 
 func listMemberFaults(s situation, m raftview.Member) []control {
 	at := place{m.Name}
-	if !m.IsUp() || s.hasFault(at, "crash", "stop", "pause", "wipe") {
+	if !m.IsUp() || s.isHalted(at) {
 		return nil
 	}
 	inject := func(name, as string) step { return newStep("break", name, "member", m.Name, "as", m.Name+"-"+as) }

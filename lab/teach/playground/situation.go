@@ -128,6 +128,10 @@ func (s situation) hasFault(at place, kinds ...string) bool {
 	return slices.ContainsFunc(s.faults, func(f fault) bool { return slices.Contains(kinds, f.kind) && hasPlace(f.listPlaces(), at) })
 }
 
+func (s situation) isHalted(at place) bool {
+	return slices.ContainsFunc(s.faults, func(f fault) bool { return lab.FindHalt(f.kind).Stops && hasPlace(f.listPlaces(), at) })
+}
+
 // listLed returns the members that are up and reach the leader, which is one of them.
 func (s situation) listLed() []raftview.Member {
 	return keep(s.Members(), func(m raftview.Member) bool { return m.IsLed })
