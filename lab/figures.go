@@ -16,6 +16,14 @@ type Period struct {
 	Kind PeriodKind `json:"kind"`
 	Figures
 	Rounds []Figures `json:"rounds,omitempty"`
+
+	Errors []ErrorCount `json:"errors,omitempty"` // These are the commonest errors of clients and probes.
+}
+
+// ErrorCount says how many requests ended with an error.
+type ErrorCount struct {
+	Text  string `json:"text"`
+	Count int    `json:"count"`
 }
 
 // Figures say how the requests fared that were sent from Start to End.

@@ -87,6 +87,7 @@ type History struct {
 	w       *bufio.Writer // to f, or to packed
 	line    []byte
 	flushed int64
+	sum     HistorySum
 	err     error
 	tell    func(Op)
 
@@ -127,6 +128,7 @@ func (h *History) Add(op Op) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	h.line = append(appendOp(h.line[:0], &op), '\n')
+	h.sum.Add(&op)
 	_, err := h.w.Write(h.line)
 	if err == nil && op.Return-h.flushed > int64(time.Second) {
 		// What a killed run knew about its last second is worth a write.

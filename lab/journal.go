@@ -136,6 +136,8 @@ type Event struct {
 	// Lines counts the lines of each file of the record, so that a reader can prove that it has all of them.
 	// Only EventEnd has it. The keys are paths below the run's directory.
 	Lines map[string]int `json:"lines,omitempty"`
+	// HistorySum stands beside Lines. It is 0 in the records of releases up to 07886423.
+	HistorySum HistorySum `json:"history_sum,omitempty"`
 }
 
 // Return says that the store went back to what it was at Revision, and

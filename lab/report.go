@@ -51,6 +51,7 @@ type Report struct {
 	Started       time.Time     `json:"started"`
 	Duration      float64       `json:"duration_s"`
 	Interrupted   bool          `json:"interrupted,omitempty"`
+	Killed        bool          `json:"killed,omitempty"` // its journal has no end
 	Steps         []StepReport  `json:"steps"`
 	AtFailure     []Status      `json:"members_at_failure,omitempty"` // when the first step that did not pass had ended
 	Faults        []FaultReport `json:"faults"`

@@ -268,6 +268,8 @@ type Load interface {
 	Rate() float64
 	// Acked returns how many writes were acknowledged so far.
 	Acked() int
+	// AwaitWrite returns when a write that is sent from now on has been acknowledged, when no more writes will be sent, or when ctx ends.
+	AwaitWrite(ctx context.Context)
 	// Stop ends the clients. It then writes one marker, reads the whole store
 	// linearizably and lets the watchers catch up, as long as ctx allows, and
 	// records all that in the history: what it could not do is missing there,

@@ -72,8 +72,10 @@ func newFigureTable(r *lab.Report) figureTable {
 	if more := len(t.Worse) - mostNotes; more > 0 {
 		t.Worse = append(t.Worse[:mostNotes], fmt.Sprintf("%s has %d more of these.", FileJSON, more))
 	}
+	t.Worse = append(t.Worse, describeErrors(r.Periods)...)
 	leavesRunning := func(f lab.FaultReport) bool {
-		return !slices.Contains([]string{"crash", "stop", "wipe", "disaster"}, f.Kind)
+		halt := lab.FindHalt(f.Kind)
+		return f.Kind != "disaster" && (!halt.Ends || halt.IsSilent)
 	}
 	t.IsTelling = t.IsTelling || slices.ContainsFunc(r.Faults, leavesRunning) || len(listAskedFigures(r)) > 0
 	return t
@@ -205,6 +207,20 @@ func labelPeriod(p lab.Period) string {
 		return fmt.Sprintf("the fault %q", p.Name)
 	}
 	return p.Name
+}
+
+// describeErrors says what requests were told, with a note for each of the first periods that have errors.
+func describeErrors(periods []lab.Period) (notes []string) {
+	for _, p := range periods {
+		var counts []string
+		for _, e := range p.Errors {
+			counts = append(counts, fmt.Sprintf("%q (%s)", e.Text, lab.FormatCount(e.Count)))
+		}
+		if len(counts) > 0 {
+			notes = append(notes, oneLine(p.Name+": requests failed with "+lab.JoinAll(counts)+"."))
+		}
+	}
+	return notes[:min(len(notes), mostNotes)]
 }
 
 // writeFigures prints the table if it is telling, and the figures that the drill has asked for.

@@ -153,3 +153,13 @@ func TestThePageOfAnHourStaysSmall(t *testing.T) {
 	}
 	t.Logf("%d bytes", len(files[FileHTML]))
 }
+
+func TestAResultNamesErrorsAndAKill(t *testing.T) {
+	flood := lab.Period{Name: "flood", Kind: lab.PeriodStep, Errors: []lab.ErrorCount{{Text: "too many requests", Count: 1164}}}
+	report := &lab.Report{Drill: "d", Verdict: lab.Error, Killed: true, Periods: []lab.Period{flood}}
+	var b strings.Builder
+	if err := Text(&b, report, "", Options{}); err != nil {
+		t.Fatal(err)
+	}
+	wantWords(t, "text", b.String(), "etcdrill was killed", `flood: requests failed with "too many requests" (1,164)`)
+}

@@ -136,6 +136,9 @@ func headline(r *lab.Report) string {
 	if r.Verdict == lab.Pass {
 		return name + describeReason(oneLine(r.Reason))
 	}
+	if r.Killed {
+		return name + ": etcdrill was killed before the run had ended"
+	}
 	var parts []string
 	if r.Interrupted {
 		parts = append(parts, "interrupted")

@@ -115,7 +115,7 @@ func Run(ctx context.Context, d *lab.Drill, drv lab.Driver, o Options) (*lab.Rep
 		r.halted = true
 		verdict, err = lab.Error, errors.Join(fmt.Errorf("the run's record is incomplete: %w", broken), err)
 	}
-	end := lab.Event{Kind: lab.EventEnd, Verdict: verdict, Lines: judge.CountLines(dir)}
+	end := lab.Event{Kind: lab.EventEnd, Verdict: verdict, Lines: judge.CountLines(dir), HistorySum: history.Sum()}
 	if err != nil {
 		end.Error = err.Error()
 	}
@@ -268,6 +268,9 @@ func (r *run) perform(ctx context.Context) (verdict lab.Verdict, err error) {
 
 	r.phase("heal")
 	healed := within(lasting, c.Timeout(deadlineHealAll)+c.StartDelay, session.HealAll)
+	if err == nil && healed == nil {
+		session.awaitConsequences(steps)
+	}
 	noteRestarts()
 
 	r.phase("end")

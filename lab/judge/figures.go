@@ -108,7 +108,7 @@ func (c *evaluation) reportPeriods() (all []lab.Period) {
 		return nil
 	}
 	for _, p := range c.periods {
-		reported := lab.Period{Name: p.name, Kind: p.kind, Figures: c.measureFigures(p)}
+		reported := lab.Period{Name: p.name, Kind: p.kind, Figures: c.measureFigures(p), Errors: c.history.countErrors(p)}
 		if len(p.spans) > 1 {
 			for _, round := range p.listRounds() {
 				reported.Rounds = append(reported.Rounds, c.measureFigures(round))
@@ -121,6 +121,10 @@ func (c *evaluation) reportPeriods() (all []lab.Period) {
 
 func (c *evaluation) measureFigures(p period) lab.Figures {
 	all := c.tallyAll(p)
+	var worse []lab.WorseMember
+	if !c.story.isBalanced() { // Otherwise no client belongs to a member.
+		worse = findWorseMembers(c.tallyMembers(p))
+	}
 	return lab.Figures{
 		Start:     p.extent().Start,
 		End:       p.extent().End,
@@ -130,7 +134,7 @@ func (c *evaluation) measureFigures(p period) lab.Figures {
 		NoWrites:  c.findLongestOutage(p, "write", ""),
 		NoReads:   c.findLongestOutage(p, "read", ""),
 		Elections: c.countElectionsIn(p),
-		Worse:     findWorseMembers(c.tallyMembers(p)),
+		Worse:     worse,
 		Overload:  c.metrics.FindOverload(p.spans...),
 	}
 }

@@ -31,6 +31,7 @@ type history struct {
 	lastCall               int64    // of clients and probes
 
 	isRejection map[text]bool // for each error
+	stuck       period        // see findStuck; it is empty unless the clients are balanced
 
 	// What clients, probes and the closer asked for, in the order of the answers.
 	returned []int32

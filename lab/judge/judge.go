@@ -120,6 +120,9 @@ func (c *evaluation) measureAll(ctx context.Context) {
 	s, h := c.story, c.history
 	c.ops = h.countClients(func(*op) bool { return true })
 	c.ran = c.ops > 0
+	if s.isBalanced() {
+		h.stuck = h.findStuck(s.load().Clients, (gapPlain * s.resolution()).Seconds())
+	}
 	c.outages = FindOutages(h, s.faults, s.waits, s.resolution())
 	h.collectGarbage()
 	for i := range s.faults {
@@ -208,6 +211,7 @@ func (c *evaluation) report() *lab.Report {
 		Started:       s.started,
 		Duration:      s.duration,
 		Interrupted:   s.interrupted,
+		Killed:        !s.ended && s.run.Drill != nil,
 		Steps:         s.steps,
 		Measurements:  c.listMeasurements(),
 		Faults:        s.faults,

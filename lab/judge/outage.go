@@ -84,6 +84,7 @@ func countsFor(o *op, kind string) bool {
 // answerFilter finds the requests that show that a kind of request gets through. It takes them in the order of their return.
 type answerFilter struct {
 	kind           string
+	stuck          period // The answers to probes don't count then.
 	arePutsRefused bool
 }
 
@@ -91,7 +92,7 @@ type answerFilter struct {
 func (f *answerFilter) isAnswer(o *op) bool {
 	isOK := o.outcome() == outcomeOK
 	switch {
-	case !countsFor(o, f.kind):
+	case !countsFor(o, f.kind), f.stuck.contains(seconds(o.Return)):
 		return false
 	case o.kind() == kindPut:
 		f.arePutsRefused = !isOK
@@ -149,7 +150,7 @@ func findGaps(r *history, ops []int32, kind string, resolution int64, s *share) 
 		}
 		s.add(from, until, max(over, until), outage)
 	}
-	answers := answerFilter{kind: kind}
+	answers := answerFilter{kind: kind, stuck: r.stuck}
 	for n, i := range asked {
 		o := r.at(i)
 		if !answers.isAnswer(o) || kind == "write" && r.isStraggler(asked[n:], last, resolution) {

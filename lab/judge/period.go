@@ -245,7 +245,7 @@ func (c *evaluation) measureGaps(step lab.Span, kind, of string) lab.OutageLengt
 	if of == lab.OfEtcd {
 		ops = h.etcd
 	}
-	answers := answerFilter{kind: kind}
+	answers := answerFilter{kind: kind, stuck: h.stuck}
 	usual := (gapPlain * c.story.resolution()).Seconds()
 	last, longest := step.Start, 0.0
 	for _, i := range h.returnedSince(ops, step.Start-usual) { // What came just before says whether puts are refused.

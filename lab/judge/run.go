@@ -23,6 +23,7 @@ type Run struct {
 	dir          string
 	history      *history
 	historyLines int
+	historySum   lab.HistorySum
 }
 
 // ReadRun reads a directory. What cannot be read is empty.
@@ -31,9 +32,10 @@ func ReadRun(dir string) *Run {
 	r.Metrics, r.MetricsError = lab.ReadLines[metrics.Sample](filepath.Join(dir, metrics.File))
 	r.Events, r.EventsError = lab.ReadEvents(filepath.Join(dir, fileEvents))
 	r.history, r.HistoryError = readHistory(func(f func(*lab.Op) error) error {
-		r.historyLines = 0 // It may be read twice.
+		r.historyLines, r.historySum = 0, 0 // It may be read twice.
 		return lab.ScanHistory(filepath.Join(dir, fileHistory), func(o *lab.Op) error {
 			r.historyLines++
+			r.historySum.Add(o)
 			return f(o)
 		})
 	})

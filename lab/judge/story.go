@@ -285,6 +285,9 @@ func (s *story) load() *lab.LoadSpec {
 	return s.run.Drill.Load
 }
 
+// isBalanced tells whether the clients were stock clients, which choose their member.
+func (s *story) isBalanced() bool { return s.load() != nil && s.load().IsBalanced() && !s.load().API }
+
 // resolution is how finely outages are measured: the interval of the probes and the
 // pause before a client asks again. Probes don't wait for a long backoff, so that counts for one interval at most.
 func (s *story) resolution() time.Duration {

@@ -2,6 +2,7 @@ package judge
 
 import (
 	"bytes"
+	"cmp"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -117,7 +118,7 @@ func (r *Run) checkWhole() error {
 		return r.checkUnended()
 	case end.Lines != nil:
 		found := map[string]int{fileEvents: len(r.Events) - 1, fileHistory: r.historyLines, metrics.File: len(r.Metrics)}
-		return r.compareLines(found, end.Lines)
+		return cmp.Or(r.compareLines(found, end.Lines), r.compareSum(end.HistorySum))
 	}
 	// Releases up to aa81ae3d counted no lines, which leaves what the files say about each other.
 	if err := r.checkOldHistory(); err != nil {
@@ -137,6 +138,13 @@ func (r *Run) compareLines(found, written map[string]int) error {
 		}
 	}
 	return nil
+}
+
+func (r *Run) compareSum(written lab.HistorySum) error {
+	if written == 0 || written == r.historySum {
+		return nil
+	}
+	return r.refuse(fileHistory, "has other operations than the run wrote")
 }
 
 // checkUnended tells a journal that was shortened from that of a run that has not ended.

@@ -21,6 +21,7 @@ func TestARecordMustHaveAllThatItsRunWrote(t *testing.T) {
 		halted   = `{"t":3,"kind":"end","text":"interrupted"}` + "\n"
 		counted  = `{"t":3,"kind":"end","lines":{"events.ndjson":2,"history.jsonl":1,"` + metrics.File + `":1}}` + "\n"
 		put      = `{"c":1,"k":"put","key":"k","v":"v","b":1,"e":2,"o":"ok"}` + "\n"
+		summed   = `{"t":3,"kind":"end","lines":{"events.ndjson":2,"history.jsonl":1},"history_sum":1}` + "\n"
 		early    = `{"t":1}` + "\n"
 		late     = `{"t":2}` + "\n"
 	)
@@ -29,6 +30,7 @@ func TestARecordMustHaveAllThatItsRunWrote(t *testing.T) {
 		"a late event":           {events: loaded + phase + phase + counted, history: put, metrics: late},
 		"an event is gone":       {events: loaded + counted, history: put, metrics: late, want: "events.ndjson has only 1 of its 2"},
 		"an operation is added":  {events: loaded + phase + counted, history: put + put, metrics: late, want: "but the run wrote 1"},
+		"another run's history":  {events: loaded + phase + summed, history: put, want: "has other operations"},
 		"the metrics are gone":   {events: loaded + phase + counted, history: put, want: metrics.File + " is missing"},
 		"killed":                 {events: loaded + phase, history: put, report: `{"duration_s":2}`},
 		"shorter than reported":  {events: loaded + phase, history: put, report: `{"duration_s":3}`, want: "ends earlier than it did"},

@@ -17,6 +17,17 @@ import (
 	"github.com/etcdrill/etcdrill/lab/etcd"
 )
 
+// AwaitWrite implements [lab.Load].
+func (l *load) AwaitWrite(ctx context.Context) {
+	onlyReads := l.spec.Probe == 0 && l.spec.Reads >= 1
+	since := l.history.Now()
+	for !onlyReads && l.accepted.Load() < since && ctx.Err() == nil {
+		if !l.sleep(time.Millisecond) {
+			return
+		}
+	}
+}
+
 // end stops the clients, closes the history with a marker, reads everything
 // back and lets the watchers catch up.
 func (l *load) end(ctx context.Context) error {

@@ -161,6 +161,7 @@ type load struct {
 	recorded atomic.Int64 // operations of clients and probes
 	done     atomic.Int64 // acknowledged operations of the clients
 	writes   atomic.Int64 // acknowledged writes of all
+	accepted atomic.Int64 // when the last acknowledged write was sent
 	probed   atomic.Int64 // the last probe write that was acknowledged
 	latency  atomic.Int64 // of the last probe that was answered, in nanoseconds
 	revision atomic.Int64 // of a recent answer
@@ -342,6 +343,9 @@ func (l *load) record(op *lab.Op) {
 		}
 		if op.Kind == lab.OpPut || op.Kind == lab.OpDelete || op.Swapped {
 			l.writes.Add(1)
+		}
+		if op.Kind == lab.OpPut || op.Swapped { // A full database still accepts deletes.
+			l.accepted.Store(op.Call)
 		}
 	}
 	l.add(op)
