@@ -68,7 +68,8 @@ func explainForced(s server) []Finding {
 		return nil
 	}
 	what := "force-new-cluster is set in its settings (" + s.DescribeSettingsPlace() + "), so each start makes it a cluster of its own"
-	return []Finding{s.newFinding(Soon, what, lab.Comment("unless the plan of a repair removes it, do that yourself. Remove it from your templates too"))}
+	fix := lab.Comment("unless the plan of a repair removes it, do that yourself. Remove it from your templates too")
+	return []Finding{s.newFinding(Soon, what, fix)}
 }
 
 // explainSideless names the members that the finding about the sides doesn't: those without data, and those on none of the hosts.
